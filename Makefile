@@ -6,6 +6,8 @@ PYTHON ?= $(shell python3.11 -c '' 2>/dev/null && echo python3.11 || echo python
 VENV   := .venv
 BIN    := $(VENV)/bin
 STAMP  := $(VENV)/.installed
+RUNTIME := $(VENV)/.runtime
+INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint constraints.txt
 # Of `make wheel-test`: make wheel-test PYTHONS='python3.11 python3.13'.
 PYTHONS ?= $(PYTHON)
 # Both cores of a small machine; more where there are more: make test JOBS=8.
@@ -23,16 +25,23 @@ TYPED := $(shell sed -n 's|^ *"\(kubestow\.[a-z_]*\)",$$|-p \1|p' pyproject.toml
 help: ## show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
 
-install: $(STAMP) ## make .venv and install kubestow into it (again only when pyproject.toml changed)
+install: $(STAMP) ## install kubestow and the development tools into .venv, at the locked versions
 
-$(STAMP): pyproject.toml
+$(RUNTIME): pyproject.toml constraints.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "kubestow needs Python 3.11 or newer; set PYTHON=/path/to/python3.11" >&2; exit 2; }
 	@test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --editable '.[dev]'
+	$(INSTALL) setuptools
+	$(INSTALL) --no-build-isolation --editable .
 	@touch $@
 
-solve: $(STAMP) ## solve the first bundled instance
+# mypy finds the package through the link in .types, whatever the checkout is called.
+$(STAMP): $(RUNTIME)
+	$(INSTALL) --no-build-isolation --editable '.[dev]'
+	@mkdir -p .types && ln -sfn .. .types/kubestow
+	@touch $@
+
+solve: $(RUNTIME) ## solve the first bundled instance (installs runtime packages only)
 	@$(BIN)/kubestow solve
 
 test: lint types unit ## ruff, mypy --strict and pytest
@@ -42,8 +51,7 @@ lint: $(STAMP)
 	$(BIN)/ruff format --check .
 
 types: $(STAMP)
-	@mkdir -p .types && ln -sfn .. .types/kubestow
-	MYPYPATH=.types $(BIN)/mypy --strict $(TYPED)
+	$(BIN)/mypy --strict $(TYPED)
 
 unit: $(STAMP)
 	$(BIN)/pytest -q -n $(JOBS)
@@ -71,7 +79,7 @@ report-pictures: $(STAMP) ## take the pictures of docs/report.md anew (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.report_pictures
 
 bench: $(STAMP) ## measure everything (hours; may be taken up again) and write docs/benchmarks.md
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --editable '.[bench]'
+	$(INSTALL) --no-build-isolation --editable '.[bench]'
 	$(BIN)/python -m benchmarks --write --resume
 
 docs: $(STAMP) ## build the documentation site into build/site, strictly
@@ -96,10 +104,9 @@ container-test: $(STAMP) ## lint the Containerfile, and carry its steps out with
 	$(BIN)/hadolint Containerfile
 	PYTHONPATH=tests $(BIN)/python -m support.container_build
 
-constraints: $(STAMP) ## pin what a reproducible install takes, for every Python from 3.11 on
+constraints: $(STAMP) ## refresh the lock of all runtime and development packages
 	$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-emit-index-url --no-annotate \
-	  --custom-compile-command 'make constraints' --extra dask --extra exporter --extra report --extra study \
-	  --extra traces pyproject.toml --output-file constraints.txt
+	  --custom-compile-command 'make constraints' --all-extras pyproject.toml --output-file constraints.txt
 
 clean: ## remove the environment, builds and caches
 	rm -rf $(VENV) .types build dist *.egg-info .mypy_cache .pytest_cache .ruff_cache .hypothesis

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from .api.studies import Study
     from .models.errors import KubestowError
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "Advice",

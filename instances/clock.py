@@ -33,11 +33,10 @@ class Clock:
     def look_at(self, value: dict[str, Any] | list[Any]) -> None:
         """Look for timestamps in a raw object, outside its labels, annotations and templates."""
         for key, item in value.items() if type(value) is dict else enumerate(value):
-            kind = type(item)
-            if kind is str:
+            if type(item) is str:
                 if len(item) >= _SHORTEST and item[10] == "T" and item[4] == "-" and item != self._known:
                     self._show(item)
-            elif (kind is dict or kind is list) and key not in _SKIPPED:
+            elif (type(item) is dict or type(item) is list) and key not in _SKIPPED:
                 self.look_at(item)
 
     def _show(self, text: str) -> None:

@@ -76,7 +76,7 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         )
         plan = solve_round(snapshot, options, waited=waited).plan
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
-    about = about_run(run, digest) | {
+    about: dict[str, Any] = about_run(run, digest) | {
         "nodes": len(snapshot.nodes),
         "pending": len(plan.placed()) + len(plan.unschedulable),
         "running": sum(bool(pod.spec.node_name) for pod in pods),

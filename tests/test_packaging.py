@@ -69,12 +69,11 @@ def test_the_wheel_contains_the_typing_marker_and_the_catalogue():
 
 
 def test_what_is_pinned_is_what_the_package_asks_for():
-    """constraints.txt has one version of each dependency, the extras of users included, within its range."""
+    """constraints.txt has one version of each dependency, every extra included, within its range."""
     lines = (ROOT / "constraints.txt").read_text().splitlines()
     pins = [Requirement(line) for line in lines if not line.startswith("#")]
     extras = PYPROJECT["project"]["optional-dependencies"]
-    users = extras.keys() - {"bench", "dev", "docs"}
-    asked = [*PYPROJECT["project"]["dependencies"], *(line for name in users for line in extras[name])]
+    asked = [*PYPROJECT["project"]["dependencies"], *(line for name in extras for line in extras[name])]
     for wanted in map(Requirement, asked):
         found = [pin for pin in pins if canonicalize_name(pin.name) == canonicalize_name(wanted.name)]
         assert found, f"{wanted} is not pinned: make constraints"

@@ -238,7 +238,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             case "MostAllocated":
                 points = np.minimum(taken, offered) * MAX_NODE_SCORE // offered
             case "RequestedToCapacityRatio":
-                return self._shape[(np.minimum(taken, offered) * 100 // offered).astype(np.int64)]
+                points = self._shape[(np.minimum(taken, offered) * 100 // offered).astype(np.int64)]
         return points.astype(np.int64, copy=False)
 
 

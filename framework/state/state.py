@@ -100,7 +100,7 @@ class State:
         nominations : bool
             Whether pending pods keep the nominated node of the input (where it exists), as in greedy cycles.
         """
-        state = cluster.memo(("state of the input", cls), lambda: cls._of_input(cluster)).copy()
+        state = cluster.memo(("state of the input", id(cls)), lambda: cls._of_input(cluster)).copy()
         if nominations:
             for i in cluster.pending:
                 name = cluster.pods[i].nominated

@@ -94,7 +94,7 @@ class Swaps:
                 k = int(total.argmin())
                 gain = float(total.flat[k]) - float(excess[a] + excess[b])
                 if best is None or gain < best[0]:
-                    best = gain, (*divmod(k, total.shape[1]), a, b)
+                    best = gain, (k // total.shape[1], k % total.shape[1], a, b)
         return None if best is None or best[0] == np.inf else best[1]
 
     def _apply(self, gives: int, takes: int, a: int, b: int) -> None:

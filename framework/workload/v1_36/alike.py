@@ -159,7 +159,7 @@ class Alike:
                 if expected is not None:
                     free = free - expected.usage[r, nodes]
                 found = np.minimum(found, free // amount)
-        return found
+        return np.asarray(found)
 
 
 def _kind(cluster: "Cluster", i: int) -> Hashable | None:
