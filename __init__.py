@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from . import _aliases
+
 if TYPE_CHECKING:
     from .api.advice import Advice
     from .api.builders.nodes import node
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
     from .models.errors import KubestowError
 
 __version__ = "0.2.0"
+
+_aliases.install()
 
 __all__ = [
     "Advice",

@@ -100,9 +100,9 @@ def drain(
         Which pods may move beyond the rule, and which may not.
     """
     from ..models.moves import MoveOptions
-    from ..solver.moves.chosen import chosen_nodes
-    from ..solver.moves.drain import DrainOptions
-    from ..solver.moves.drain import drain as find_order
+    from ..planners.disruption.moves.chosen import chosen_nodes
+    from ..planners.disruption.moves.drain import DrainOptions
+    from ..planners.disruption.moves.drain import drain as find_order
 
     if nodes is not None:
         listed("nodes", nodes)
@@ -144,8 +144,8 @@ def rebalance(
         Which pods may move beyond the rule, and which may not.
     """
     from ..models.moves import MoveOptions
-    from ..solver.rebalance.api import rebalance as search_moves
-    from ..solver.rebalance.round import MoveWishes
+    from ..planners.disruption.rebalance.api import rebalance as search_moves
+    from ..planners.disruption.rebalance.round import MoveWishes
 
     one_of("goal", goal, GOALS)
     if max_moves is not None:

@@ -5,7 +5,7 @@ from typing import Any
 
 from kubestow.instances.generated import pool
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 
 from .registry import BenchSpec, Column, register
 

@@ -6,9 +6,9 @@ from typing import Any
 from kubestow.instances.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.rebalance import MoveGoal, Rebalancing
+from kubestow.planners.disruption.rebalance.api import rebalance
+from kubestow.planners.disruption.rebalance.round import MoveWishes
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.rebalance.api import rebalance
-from kubestow.solver.rebalance.round import MoveWishes
 
 from .registry import BenchSpec, Column, register
 

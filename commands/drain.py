@@ -84,10 +84,10 @@ def drain(
     kube-scheduler placing what is evicted. Where no order exists, the budget, or the room that is missing, is
     named, and what opens it. Exit code 1: no order exists, or none was found.
     """
+    from ..planners.disruption.moves.chosen import chosen_nodes
+    from ..planners.disruption.moves.drain import DrainOptions
+    from ..planners.disruption.moves.drain import drain as find_order
     from ..reports.drain import drain_report
-    from ..solver.moves.chosen import chosen_nodes
-    from ..solver.moves.drain import DrainOptions
-    from ..solver.moves.drain import drain as find_order
 
     files = 2 if choices["input_format"] != "manifests" else 1
     live = choices["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))

@@ -80,9 +80,9 @@ def rebalance(
     anew, bound where it passes every filter. The best gain by proof, then the fewest moves, stands beside
     what users have today. Every step is replayed (docs/rebalance.md).
     """
+    from ..planners.disruption.rebalance.api import rebalance as search_moves
+    from ..planners.disruption.rebalance.round import MoveWishes
     from ..reports.rebalance import rebalance_report
-    from ..solver.rebalance.api import rebalance as search_moves
-    from ..solver.rebalance.round import MoveWishes
 
     if plot is not None and not frontier:
         raise click.UsageError("--plot goes with --frontier only")

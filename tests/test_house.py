@@ -24,19 +24,20 @@ BELOW = {
     "framework": {"models"},
     "encoders": {"models", "framework"},
     "simulation": {"models", "framework"},
-    "solver": {"models", "framework", "simulation", "encoders"},
-    "apply": {"models", "instances"},
-    "studies": {"models", "instances", "solver", "__init__"},
-    "reports": {"models", "framework", "simulation", "encoders", "solver", "apply", "studies"},
+    "solver": {"models", "framework", "encoders"},
+    "planners": {"models", "instances", "framework", "simulation", "encoders", "solver"},
+    "studies": {"models", "instances", "solver", "planners", "__init__"},
+    "reports": {"models", "framework", "simulation", "encoders", "solver", "planners", "studies"},
     "api": {
-        *("models", "instances", "framework", "simulation", "encoders", "solver", "apply", "reports"),
+        *("models", "instances", "framework", "simulation", "encoders", "solver", "planners", "reports"),
         "studies",
     },
     "commands": {*PACKAGES, "__init__"},
     "cli": {*PACKAGES, "__init__"},
     "entry": {"cli"},
     "__main__": {"entry"},
-    "__init__": {"api", "models"},
+    "__init__": {"api", "models", "_aliases"},
+    "_aliases": set(),
 }
 """What each room may import of ours; itself is always allowed.  Every file at the root is a room here."""
 
@@ -105,7 +106,7 @@ def test_imports_point_down(room):
     assert not wrong
 
 
-@pytest.mark.parametrize("room", sorted(BELOW.keys() - {"solver", "encoders"}))
+@pytest.mark.parametrize("room", sorted(BELOW.keys() - {"solver", "encoders", "planners"}))
 def test_only_encoders_and_solver_know_ortools(room):
     inside = [module for module in ARROWS if module.partition(".")[0] == room]
     assert inside
@@ -116,8 +117,8 @@ def test_only_encoders_and_solver_know_ortools(room):
     "module",
     [
         *sorted(m for m in ARROWS if m.startswith("solver.plans.")),
-        "solver.moves.replay",
-        "solver.moves.sequence",
+        "planners.disruption.moves.replay",
+        "planners.disruption.moves.sequence",
     ],
 )
 def test_the_replay_never_meets_the_encoders(module):

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Final
 from ...models.eviction_limits import EvictionLimits
 from ...models.moves import MoveOptions
 from ...models.progress import unwatched
-from ..moves.drained import check_drained, stages_of
-from ..moves.moving import moving
-from ..moves.replay import changes_of
-from ..moves.replay import replay as replay_moves
-from ..moves.task import DrainOptions, task_of
+from ...planners.disruption.moves.drained import check_drained, stages_of
+from ...planners.disruption.moves.moving import moving
+from ...planners.disruption.moves.replay import changes_of
+from ...planners.disruption.moves.replay import replay as replay_moves
+from ...planners.disruption.moves.task import DrainOptions, task_of
 from ..plans.replay import ReplayFailure
 from .answers import Finding
 

@@ -15,11 +15,11 @@ from ...models.progress import unwatched
 from ...models.provision import BoughtNodes, PurchaseTier
 from ...models.purchases import MILLION
 from ...models.rebalance import Unmovable
+from ...planners.disruption.rebalance.decoding import in_batches, outcome_of
+from ...planners.disruption.rebalance.document import rebalancing
+from ...planners.disruption.rebalance.value import free_nodes
 from ..options import SolveOptions
 from ..provision.trial import Market
-from ..rebalance.decoding import in_batches, outcome_of
-from ..rebalance.document import rebalancing
-from ..rebalance.value import free_nodes
 from .owned import owned_nodes, returnable, what_is_left
 from .round import Ask
 from .search import Search

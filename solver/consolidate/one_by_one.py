@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...planners.disruption.rebalance.starts import candidates, emptied, first
+from ...planners.disruption.rebalance.value import free_nodes
 from ..plans.apply import apply_moves
 from ..provision.estimate import Estimator
 from ..provision.sample import sample
-from ..rebalance.starts import candidates, emptied, first
-from ..rebalance.value import free_nodes
 from .round import BoughtRound
 
 if TYPE_CHECKING:

@@ -11,10 +11,10 @@ import numpy as np
 from ...encoders.build import build_problem
 from ...framework.dra.index import claim_keys
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
+from ...planners.disruption.rebalance.decoding import outcome_of
+from ...planners.disruption.rebalance.round import MoveRound, MoveWishes, move_round
+from ...planners.disruption.rebalance.value import value_of
 from ..plans.greedy_baseline import greedy_outcome
-from ..rebalance.decoding import outcome_of
-from ..rebalance.round import MoveRound, MoveWishes, move_round
-from ..rebalance.value import value_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Final
 
 from ...models import tiers
 from ...models.errors import is_interrupt
+from ...planners.disruption.rebalance.search import MoveSearch
+from ...planners.disruption.rebalance.starts import one_at_a_time, tightest
 from ..plans.objective import TierValue
 from ..provision.master import NODES
 from ..provision.proposals import combined, exhaust
 from ..provision.search import least_of
-from ..rebalance.search import MoveSearch
-from ..rebalance.starts import one_at_a_time, tightest
 from .master import Master
 from .one_by_one import OneByOne
 from .round import BoughtRound

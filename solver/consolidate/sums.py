@@ -19,9 +19,9 @@ from ortools.sat.python import cp_model
 
 from ...encoders.build import build_problem
 from ...encoders.linear import add_at_most
+from ...planners.disruption.rebalance.sums import MoveSums
 from ..bounds.sums import ROUNDING
 from ..model.cp_solver import cp_solver
-from ..rebalance.sums import MoveSums
 
 if TYPE_CHECKING:
     from ...models.progress import Watch

@@ -16,8 +16,8 @@ from kubestow.commands.live import wants_live
 from kubestow.commands.plugin import PLUGIN
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
-from kubestow.solver.moves.emptying import Emptying
-from kubestow.solver.moves.in_name_order import InNameOrder
+from kubestow.planners.disruption.moves.emptying import Emptying
+from kubestow.planners.disruption.moves.in_name_order import InNameOrder
 
 PAGE = (Path(kubestow.__path__[0]) / "docs" / "drain.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"```console\n\$ (kubestow .*?)\n(.*?)```", PAGE, re.DOTALL)

@@ -7,7 +7,7 @@ from support.drain_rounds import drain_round
 from support.oracle.drains import Oracle
 from support.sweeps import few_or_all
 
-from kubestow.solver.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.solver.options import SolveOptions
 
 ANSWERS = {True: "possible", False: "impossible"}

@@ -23,7 +23,7 @@ PACKAGES = (
     "api",
     "reports",
     "studies",
-    "apply",
+    "planners",
     "solver",
     "encoders",
     "simulation",
@@ -156,7 +156,7 @@ def circles(arrows: Graph) -> list[set[str]]:
 
 # -- the picture --
 
-ONE_BOX = ("commands", "reports", "apply", "encoders", "simulation", "instances", "models")
+ONE_BOX = ("commands", "reports", "planners", "encoders", "simulation", "instances", "models")
 """Top-level rooms that the picture shows as one box."""
 
 

@@ -1,7 +1,7 @@
 """Clusters in which running pods may be moved, and steps of moves in short."""
 
 from kubestow.models.moves import MoveOptions, MoveStep
-from kubestow.solver.moves.moving import moving
+from kubestow.planners.disruption.moves.moving import moving
 from support.builders import cluster
 
 

@@ -1,0 +1,49 @@
+"""Import paths of earlier releases, resolved lazily to the modules that hold the code now."""
+
+from __future__ import annotations
+
+import sys
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from types import ModuleType
+
+MOVED: Final[dict[str, str]] = {
+    "solver.moves": "planners.disruption.moves",
+    "solver.rebalance": "planners.disruption.rebalance",
+}
+"""Old path to new path, relative to the package. An entry for a package covers its modules."""
+
+
+def current_path(name: str) -> str | None:
+    """Return the full name that a moved module has now, or None if it did not move."""
+    package, *parts = name.split(".")
+    if package == __package__:
+        for length in range(len(parts), 0, -1):
+            if target := MOVED.get(".".join(parts[:length])):
+                return ".".join([package, target, *parts[length:]])
+    return None
+
+
+class AliasImporter:
+    """Import hook that makes an old path name the same module object as the new path."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        """Claim the import if the module moved."""
+        moved = current_path(name)
+        return ModuleSpec(name, self, loader_state=moved) if moved else None  # type: ignore[arg-type]
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        """Let the import system create a placeholder."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Replace the placeholder with the real module."""
+        assert module.__spec__ is not None
+        sys.modules[module.__name__] = import_module(module.__spec__.loader_state)
+
+
+def install() -> None:
+    """Register the hook ahead of the path finder, which would load a moved package's modules twice."""
+    sys.meta_path.insert(0, AliasImporter())

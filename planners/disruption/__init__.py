@@ -1,0 +1,1 @@
+"""Planners that move running pods: drain and rebalance."""
