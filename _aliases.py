@@ -13,6 +13,10 @@ if TYPE_CHECKING:
 MOVED: Final[dict[str, str]] = {
     "solver.moves": "planners.disruption.moves",
     "solver.rebalance": "planners.disruption.rebalance",
+    "solver.provision": "planners.capacity.provision",
+    "solver.consolidate": "planners.capacity.consolidate",
+    "solver.fit": "planners.capacity.fit",
+    "solver.fit_gangs": "planners.capacity.fit_gangs",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

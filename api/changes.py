@@ -170,7 +170,7 @@ def provision(
     from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
     from ..models.purchases import MOST_OF_ALL, in_millionths
-    from ..solver.provision.answer import provision as cheapest
+    from ..planners.capacity.provision.answer import provision as cheapest
 
     listed("node_groups", node_groups)
     try:
@@ -204,7 +204,7 @@ def consolidate(
     """
     from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
-    from ..solver.consolidate.answer import consolidate as cheapest_left
+    from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
 
     listed("node_groups", node_groups)
     text("group_label", group_label)

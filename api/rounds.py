@@ -118,8 +118,8 @@ def fit(
     from ..instances.template import load_template, template_of
     from ..models.admission import PriorityClasses
     from ..models.template import Template
-    from ..solver.fit import FitOptions
-    from ..solver.fit import fit as fit_copies
+    from ..planners.capacity.fit import FitOptions
+    from ..planners.capacity.fit import fit as fit_copies
 
     if most is not None:
         whole("most", most, 1)

@@ -9,7 +9,7 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.node import ZONE
 from kubestow.models.purchases import Catalogue
-from kubestow.solver.consolidate.answer import consolidate
+from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register

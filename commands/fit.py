@@ -67,9 +67,9 @@ def fit(
     without --evict.
     """
     from ..instances.template import load_template, template_of
+    from ..planners.capacity.fit import FitOptions
+    from ..planners.capacity.fit import fit as fit_copies
     from ..reports.fit import fit_report
-    from ..solver.fit import FitOptions
-    from ..solver.fit import fit as fit_copies
 
     search = search_of(choices)
     if search.limits.evictions == 0 and evict:

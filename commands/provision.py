@@ -91,9 +91,9 @@ def provision(
     """
     from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
+    from ..planners.capacity.provision.answer import provision as cheapest
     from ..reports.consolidation import consolidation_report
     from ..reports.provision import provision_report
-    from ..solver.provision.answer import provision as cheapest
 
     search = search_of(choices)
     if len(instance_names(instances, choices)) > 1:
@@ -113,7 +113,7 @@ def provision(
             heard: dict[str, Any] = {"begin": _tell, "watch": progress.watch, "waited": waited}
             found: Provision | Consolidation
             if consolidate:
-                from ..solver.consolidate.answer import consolidate as cheapest_left
+                from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
 
                 found = cheapest_left(*asked, moves, group_label, search, **heard)
                 bought, report = found.optimal.bought, partial(consolidation_report, found)

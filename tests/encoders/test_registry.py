@@ -61,8 +61,14 @@ ACQUAINTED = {
     ("solver.refill.blueprint", "encoders.topology_spread"): "the domains that constraints spread over",
     ("solver.packing.quotas", "encoders.topology_spread"): "the domains that constraints spread over",
     ("solver.columns.quotas", "encoders.topology_spread"): "the rows of some constraints, cell by cell",
-    ("solver.provision.cells", "encoders.topology_spread"): "the domains that constraints spread over",
-    ("solver.provision.blueprint", "encoders.topology_spread"): "what a constraint counts in each domain",
+    (
+        "planners.capacity.provision.cells",
+        "encoders.topology_spread",
+    ): "the domains that constraints spread over",
+    (
+        "planners.capacity.provision.blueprint",
+        "encoders.topology_spread",
+    ): "what a constraint counts in each domain",
     ("solver.model.device_solution", "encoders.devices.choice"): "devices of a solution are read back",
     ("solver.model.device_solution", "encoders.devices.variables"): "devices of a solution are read back",
     ("solver.model.round_model", "encoders.devices.variables"): "a nogood holds the devices that were chosen",

@@ -12,8 +12,8 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.moves import MoveOptions
 from kubestow.models.purchases import MILLION
+from kubestow.planners.capacity.consolidate.answer import question
 from kubestow.planners.disruption.moves.moving import moving
-from kubestow.solver.consolidate.answer import question
 from kubestow.solver.options import SolveOptions
 from support.move_rounds import moves_round
 from support.oracle.exhaustive_moves import best_moves

@@ -16,8 +16,8 @@ from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.controllers import DaemonSet
 from kubestow.models.purchases import MILLION, Catalogue
 from kubestow.models.snapshot import Snapshot
+from kubestow.planners.capacity.provision.trial import Market, worth
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.provision.trial import Market, worth
 from support.builders import cluster, group, node, pod
 from support.choices import Choices
 from support.devices import DRIVER, claim, device_class, request

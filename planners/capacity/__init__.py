@@ -1,0 +1,1 @@
+"""Capacity planners: provisioning, consolidation and fit."""

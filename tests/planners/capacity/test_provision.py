@@ -1,0 +1,262 @@
+"""Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
+
+import math
+import time
+
+import pytest
+from support.builders import cluster, node, pod
+from support.proof import OPTIONS
+from support.purchase_rounds import best_worth, tiny_purchase
+from support.sweeps import few_or_all
+
+from kubestow.framework.build import build_cluster
+from kubestow.instances.node_groups.file import read_catalogue
+from kubestow.instances.what_if.apply import changed_by
+from kubestow.models import tiers
+from kubestow.models.errors import KubestowError
+from kubestow.models.purchases import MILLION
+from kubestow.planners.capacity.provision import estimate as estimate_module
+from kubestow.planners.capacity.provision import search as search_module
+from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.capacity.provision.plain import is_plain
+from kubestow.planners.capacity.provision.sample import sample
+from kubestow.planners.capacity.provision.search import search
+from kubestow.planners.capacity.provision.trial import Market
+from kubestow.solver.plans.replay import replay
+
+ONE = pod("p").label(app="x").req(cpu="1")
+HALF = ONE.req(cpu="500m")
+
+
+def groups(*items):
+    return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": list(items)})
+
+
+def of(name, cpu, price, **more):
+    zone = {} if "zones" in more else {"zone": more.pop("zone", "a")}
+    return {"name": name, "price": price, "template": {**zone, "allocatable": {"cpu": cpu}}, **more}
+
+
+SMALL, LARGE = of("small", "2", 1), of("large", "4", 1.7)
+ZONES = of("small", "2", 1, zones=["a", "b", "c"])
+
+
+def spread(**more):
+    return ONE.spread("zone", select={"app": "x"}, **more)
+
+
+def answer(snapshot, catalogue, price=None):
+    return provision(snapshot, catalogue, changed_by, price, OPTIONS)
+
+
+def order(found):
+    return {f"{item.group}/{item.zone}": item.count for item in found.purchase.bought}
+
+
+@pytest.mark.parametrize(
+    "objects, offered, wanted, price",
+    [
+        pytest.param([ONE.times(4)], [SMALL, LARGE], {"large/a": 1}, 1.7, id="one large, not two small"),
+        pytest.param([ONE.times(5)], [SMALL, LARGE], {"large/a": 1, "small/a": 1}, 2.7, id="a mix of both"),
+        pytest.param([node("n"), ONE.times(4)], [SMALL], {}, 0, id="nothing, where there is room"),
+        pytest.param(
+            [ONE.times(4)],
+            [SMALL, {**LARGE, "max": 0}],
+            {"small/a": 2},
+            2,
+            id="what a group has at most is all that is bought of it",
+        ),
+        pytest.param(
+            [ONE.times(2)],
+            [{**ZONES, "stock": {"a": 0, "b": 0}}],
+            {"small/c": 1},
+            1,
+            id="where the stock of a zone is gone another one serves",
+        ),
+        pytest.param(
+            [ONE],
+            [{**SMALL, "min": 2}, LARGE],
+            {"small/a": 2},
+            2,
+            id="the least number is bought",
+        ),
+        pytest.param(
+            [spread(min_domains=3).times(3)],
+            [ZONES],
+            {"small/a": 1, "small/b": 1, "small/c": 1},
+            3,
+            id="minDomains asks for a zone each",
+        ),
+        pytest.param(
+            [spread().times(2)],
+            [ZONES, {**LARGE, "max": 0}],
+            1,
+            1,
+            id="a zone that is not bought is no domain, and no minimum of zero",
+        ),
+        pytest.param(
+            [node("n", zone="z", cpu="1"), spread().times(3)],
+            [of("big", "8", 5, zones=["a"]), of("tiny", "1", 2, zones=["b"])],
+            {"tiny/b": 2},
+            4,
+            id="a domain that is there has to be kept up with",
+        ),
+        pytest.param(
+            [ONE.anti("hostname", {"app": "x"}).times(3)],
+            [SMALL, LARGE],
+            {"small/a": 3},
+            3,
+            id="pods that keep apart need a node each",
+        ),
+    ],
+)
+def test_the_cheapest_nodes_are_bought_by_proof(objects, offered, wanted, price):
+    found = answer(cluster(*objects), groups(*offered))
+    assert found.status == "OPTIMAL"
+    assert found.purchase.price == price
+    assert (order(found) if isinstance(wanted, dict) else found.purchase.nodes) == wanted
+    assert not found.waiting
+
+
+def test_of_purchases_that_cost_the_same_the_one_with_fewer_nodes_is_made():
+    found = answer(cluster(ONE.times(4)), groups(SMALL, of("large", "4", 2)))
+    assert order(found) == {"large/a": 1}
+
+
+def test_within_a_price_the_more_important_pods_are_placed():
+    snapshot = cluster(ONE.priority(10).named("first"), ONE.named("second").times(3))
+    found = answer(snapshot, groups(of("one", "1", 1)), 2 * MILLION)
+    assert found.purchase.scheduled == 2
+    assert "default/first" not in found.waiting
+    assert found.status == "OPTIMAL"
+
+
+def test_what_no_group_takes_waits_and_costs_nothing():
+    found = answer(cluster(ONE.req(cpu="9")), groups(SMALL))
+    assert (found.purchase.nodes, found.waiting, found.status) == (0, ("default/p",), "OPTIMAL")
+
+
+def test_the_estimators_order_stands_beside_it_and_what_is_saved():
+
+    snapshot = cluster(ONE.times(2), HALF.named("q").times(2))
+    found = answer(snapshot, groups(of("n", "1500m", 1), of("m", "3", 1.5)))
+    assert {item.expander for item in found.heuristics} == {"least-waste", "price"}
+    assert found.saved == min(item.purchase.price for item in found.heuristics) - found.purchase.price
+    assert found.saved >= 0
+
+
+def test_least_numbers_beyond_the_price_are_told():
+    with pytest.raises(KubestowError, match=r"alone cost 2, and at most 1"):
+        answer(cluster(ONE), groups({**SMALL, "min": 2}), MILLION)
+
+
+def test_least_numbers_beyond_the_stock_are_told():
+    with pytest.raises(KubestowError, match="small: its min is 2, and 1 can be had"):
+        answer(cluster(ONE), groups({**SMALL, "min": 2, "stock": 1}))
+
+
+def searched(round_):
+    """Search a tiny round; return what was found and the market."""
+    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    return search(market, round_.budget, time.monotonic() + OPTIONS.time_limit, lambda words: None), market
+
+
+def held(seed):
+    """Hold the search of a round to the exhaustive one."""
+    round_ = tiny_purchase(seed)
+    best = best_worth(round_)
+    if best is None:
+        with pytest.raises(KubestowError):
+            searched(round_)
+        return
+    found, market = searched(round_)
+    assert found.best.worth == best
+    assert list(found.bounds.values()) == [*found.best.placed, found.best.price, sum(found.best.counts)]
+    replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
+    assert all(trial.worth >= found.best.worth for trial in found.heuristics.values())
+
+
+# of 600 seeds, some of each kind: gangs, devices, minDomains, daemons that others count, prices that bind
+SEEDS = (3, 22, 27, 76, 201, 354, 412, 439, 469)
+
+# some in which pods look at room, labels, taints and spread alone
+PLAIN = (39, 45, 57, 71, 73, 131, 132)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_no_purchase_is_better_by_any_plan(seed):
+    held(seed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(40))
+def test_no_purchase_is_better_by_any_plan_of_many(seed):
+    held(seed)
+
+
+# some that are bought by sums, and more of them in a sweep; 74 has a gang with too few pods
+LARGE = (1, 5, 8, *range(74, 74 + few_or_all(1, 160)))
+
+
+@pytest.mark.parametrize("seed", LARGE)
+def test_a_round_that_is_too_large_for_one_model_is_bought_by_sums(seed, monkeypatch):
+    """No value is beyond the best of any plan, no bound either, and no order is better than what is found."""
+    monkeypatch.setattr(search_module, "_LARGEST_MASTER", -1)
+    round_ = tiny_purchase(seed)
+    best = best_worth(round_)
+    if best is None:
+        with pytest.raises(KubestowError):
+            searched(round_)
+        return
+    found, market = searched(round_)
+    assert found.best.worth >= best
+    assert no_bound_beyond(found.bounds, market, best)
+    assert all(trial.greedy is not None for trial in found.heuristics.values())
+    assert all(trial.worth >= found.best.worth for trial in market.trials.values())
+    replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
+
+
+def no_bound_beyond(bounds, market, best):
+    """Whether bounds, each given the values of those above, allow the best worth there is."""
+    placed, price, nodes = best
+    reached = {tiers.scheduled(level): -n for level, n in zip(market.levels, placed, strict=True)}
+    for name, value in reached.items():
+        if name not in bounds or bounds[name] != value:
+            return bounds.get(name, value) >= value
+    if bounds.get("price") != price:
+        return bounds.get("price", 0) <= price
+    return bounds.get("nodes", 0) <= nodes
+
+
+def orders(market, budget, expander, monkeypatch):
+    """Return an order in numbers, and the one with every filter."""
+    samples, least = sample(market), search_module.least_of(market, budget)
+    assert is_plain(samples)
+    estimator = estimate_module.Estimator(market, samples, least, budget)
+    in_numbers = estimator.order(expander, math.inf)
+    monkeypatch.setattr(estimate_module, "is_plain", lambda samples: False)
+    estimator = estimate_module.Estimator(market, samples, least, budget)
+    return in_numbers, estimator.order(expander, math.inf)
+
+
+@pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
+@pytest.mark.parametrize("seed", PLAIN)
+def test_orders_in_numbers_are_those_with_every_filter(seed, expander, monkeypatch):
+    round_ = tiny_purchase(seed)
+    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    in_numbers, filtered = orders(market, round_.budget, expander, monkeypatch)
+    assert in_numbers == filtered
+
+
+@pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
+def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
+    apps = [
+        pod(f"p{k}").label(app=f"a{k}").req(cpu=cpu).spread("zone", select={"app": f"a{k}"}, max_skew=skew)
+        for k, (cpu, skew) in enumerate([("500m", 1), ("1", 2), ("700m", 1), ("500m", 2)])
+    ]
+    here = [node("here-a", zone="a", cpu="2"), node("here-b", zone="b", cpu="1")]
+    offers = groups({**ZONES, "stock": {"a": 2}}, of("large", "5", 2.1, zones=["a", "b", "c"], max=4))
+    market = Market(cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, changed_by)
+    in_numbers, filtered = orders(market, None, expander, monkeypatch)
+    assert in_numbers == filtered
+    assert sum(in_numbers) > 3
