@@ -17,6 +17,8 @@ MOVED: Final[dict[str, str]] = {
     "solver.consolidate": "planners.capacity.consolidate",
     "solver.fit": "planners.capacity.fit",
     "solver.fit_gangs": "planners.capacity.fit_gangs",
+    "solver.why": "planners.diagnosis.why",
+    "solver.suggest": "planners.diagnosis.suggest",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

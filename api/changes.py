@@ -44,8 +44,8 @@ def suggest(
         Whether others may be left out or evicted for it.
     """
     from ..instances.what_if.apply import changed_by
-    from ..solver.suggest.question import suggest as find
-    from ..solver.suggest.suggest_options import SuggestOptions
+    from ..planners.diagnosis.suggest.question import suggest as find
+    from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
     whole("alternatives", alternatives, 1)
     if name is not None:

@@ -71,7 +71,7 @@ def why(instance: Instance, name: str, *, progress: ProgressCallback | None = No
     name : str
         `namespace/name` of a waiting pod or of a pod group, or the name alone where it is the only one.
     """
-    from ..solver.why.question import why as ask
+    from ..planners.diagnosis.why.question import why as ask
 
     text("name", name)
     return Answer(ask(snapshot_from(instance), name, search_options(search), progress))

@@ -5,9 +5,9 @@ from typing import Any
 
 from kubestow.instances import generated
 from kubestow.instances.what_if.apply import changed_by
+from kubestow.planners.diagnosis.suggest.question import suggest
+from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.suggest.question import suggest
-from kubestow.solver.suggest.suggest_options import SuggestOptions
 
 from .baseline import load
 from .registry import BenchSpec, Column, register

@@ -4,8 +4,8 @@ from time import process_time
 from typing import Any
 
 from kubestow.instances import generated
+from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.why.question import why
 
 from .baseline import load
 from .registry import BenchSpec, Column, register

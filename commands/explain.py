@@ -139,8 +139,8 @@ def _prove(
     snapshot: Snapshot, name: str, search: SolveOptions, printing: Printing, *, headline: bool, cores: int
 ) -> None:
     """Say what the best round does with a pod or a group, and prove it; that it has a place, at once."""
+    from ..planners.diagnosis.why.question import why
     from ..reports.why import place_found, why_report
-    from ..solver.why.question import why
 
     with progress_told() as progress, news_in_time() as say:
 

@@ -97,9 +97,9 @@ def suggest(
     from ..instances.step_costs import load_costs
     from ..instances.what_if.apply import changed_by
     from ..models.step_costs import StepCosts
+    from ..planners.diagnosis.suggest.question import suggest as find
+    from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
     from ..reports.suggest import suggest_report
-    from ..solver.suggest.question import suggest as find
-    from ..solver.suggest.suggest_options import SuggestOptions
 
     instances, name = _split(words, all_pending, choices)
     if save is not None:

@@ -11,9 +11,9 @@ from support.why_rounds import OPTIONS
 
 import kubestow
 from kubestow.cli import main
+from kubestow.planners.diagnosis.why.question import why
 from kubestow.reports.layout import show
 from kubestow.reports.why import why_report
-from kubestow.solver.why.question import why
 
 PAGE = (Path(kubestow.__file__).parent / "docs" / "why.md").read_text(encoding="utf-8")
 EXAMPLES = dict(

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
+from kubestow.planners.diagnosis.why.core import find_core
+from kubestow.planners.diagnosis.why.counting import counting_proof, covering
+from kubestow.planners.diagnosis.why.domains import counting_proof_of_group, domain_counts
+from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
+from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
+from kubestow.planners.diagnosis.why.subjects import find_subject
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.why.core import find_core
-from kubestow.solver.why.counting import counting_proof, covering
-from kubestow.solver.why.domains import counting_proof_of_group, domain_counts
-from kubestow.solver.why.placeable import Verdict, placeable
-from kubestow.solver.why.reasons import lifted, reasons_of
-from kubestow.solver.why.subjects import find_subject
 from support.device_rounds import tiny_mixed
 from support.group_rounds import tiny_groups
 from support.guard_rounds import tiny_guards

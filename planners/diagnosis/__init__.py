@@ -1,0 +1,1 @@
+"""Why a pod is pending, and which changes would schedule it."""

@@ -1,0 +1,442 @@
+"""Which rules keep a pod or a group waiting: one row for each sort of rule, with and without a sum."""
+
+from dataclasses import replace
+
+import pytest
+from support.builders import budget, cluster, composite, group, node, pod
+from support.devices import claim, device_class, gpu, model, request, slice_on, user
+from support.paths import ROOT
+from support.storage import WAIT, bound
+from support.storage import claim as volume_claim
+from support.sweeps import few_or_all
+from support.why_rounds import OPTIONS, asked_group, asked_round, faults
+
+from kubestow.instances import catalogue
+from kubestow.instances.manifests import load_snapshot
+from kubestow.models.errors import KubestowError
+from kubestow.models.kube_version import KubeVersion
+from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
+from kubestow.planners.diagnosis.why.question import why
+from kubestow.solver.api import solve
+from kubestow.solver.check.answers import check_answer
+from kubestow.solver.check.exhaustive import MOST_NODES
+
+CASES = ROOT.parent / "shared" / "cases"
+P = pod("p").req(cpu="2").priority(10)
+BIG, SMALL = node("big", cpu="8"), node("small", cpu="1")
+MEMBER = pod("m").req(cpu="2").priority(10).member("g")
+
+
+def full(name, **more):
+    """A node of 2 cpu with a pod of the same importance that takes them."""
+    return [
+        node(name, cpu="2", **more),
+        pod(f"on-{name}").req(cpu="2").label(app="old").on(name).priority(10),
+    ]
+
+
+def kinds(document):
+    return [row["kind"] for row in document["core"]]
+
+
+@pytest.mark.parametrize(
+    "objects, expected, proof",
+    [
+        pytest.param([SMALL, P], ["request"], "counting", id="a request that no node has room for"),
+        pytest.param(
+            [BIG.taint("dedicated", "gpu"), SMALL, P],
+            ["taint", "request"],
+            "counting",
+            id="the only node that is large enough has a taint",
+        ),
+        pytest.param(
+            [BIG.taint("a"), node("b", cpu="8").taint("b"), P],
+            ["taint", "taint"],
+            "counting",
+            id="two taints on two nodes, of which one is enough",
+        ),
+        pytest.param([BIG.cordoned(), P], ["unschedulable"], "counting", id="a cordoned node"),
+        pytest.param([BIG, P.select(disk="ssd")], ["nodeSelector"], "counting", id="a selector of nothing"),
+        pytest.param(
+            [BIG.label(disk="ssd"), P.select(disk="ssd", gpu="yes")],
+            ["nodeSelector"],
+            "counting",
+            id="of two terms of a selector the one that is not met",
+        ),
+        pytest.param(
+            [BIG, P.nodes("disk", "In", "ssd")], ["nodeAffinity"], "counting", id="a term of node affinity"
+        ),
+        pytest.param(
+            [node("n", cpu="8", pods="1"), pod("v").on("n").priority(10), P],
+            ["slot"],
+            "counting",
+            id="a node whose slots are taken",
+        ),
+        pytest.param(
+            [BIG, pod("v").host_port(80).on("big").priority(10), P.host_port(80)],
+            ["hostPort"],
+            "counting",
+            id="a host port that is taken",
+        ),
+        pytest.param([*full("n"), P], ["request"], "counting", id="room that pods as important hold"),
+        pytest.param(
+            [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P.never()],
+            ["preemptionPolicy", "request"],
+            "counting",
+            id="room that only an eviction would free, and none is allowed",
+        ),
+        pytest.param(
+            [
+                node("n", cpu="2"),
+                pod("v").req(cpu="2").label(app="v").guard(1000).on("n"),
+                budget("k", allowed=0, app="v"),
+                P,
+            ],
+            ["guard", "budget", "request"],
+            "counting",
+            id="room that a guard keeps",
+        ),
+        pytest.param(
+            [node("n", cpu="2"), pod("v").req(cpu="2").on("n").priority(10).terminating(), P],
+            ["terminating", "request"],
+            "counting",
+            id="room that a pod holds which is being deleted",
+        ),
+        pytest.param(
+            [
+                BIG,
+                pod("v").label(app="v").on("big").priority(10).anti("hostname", {"app": "p"}),
+                P.label(app="p"),
+            ],
+            ["runningAntiAffinity"],
+            "counting",
+            id="a running pod that keeps its distance",
+        ),
+        pytest.param(
+            [BIG, pod("v").label(app="v").on("big").priority(10), P.anti("hostname", {"app": "v"})],
+            ["podAntiAffinity"],
+            "counting",
+            id="an anti-affinity of the pod's own",
+        ),
+        pytest.param(
+            [BIG, P.affinity("hostname", {"app": "q"}), P.named("q").label(app="q").select(disk="ssd")],
+            ["podAffinity"],
+            "search",
+            id="an affinity to a pod that has no place",
+        ),
+        pytest.param(
+            [
+                node("a", cpu="8", zone="a"),
+                *full("b", zone="b"),
+                pod("v").label(app="p").on("a").priority(10),
+                P.label(app="p").spread("zone"),
+                P.named("q").req(cpu="100").label(app="p").priority(10),
+            ],
+            ["topologySpread", "request"],
+            "search",
+            id="a spread constraint whose minimum others could raise if they had room",
+        ),
+        pytest.param(
+            [BIG, P.affinity("zone", {"app": "none"})],
+            ["podAffinity"],
+            "counting",
+            id="an affinity to no pod",
+        ),
+        pytest.param(
+            [
+                node("a", cpu="8", zone="a"),
+                *full("b", zone="b"),
+                pod("v").label(app="p").on("a").priority(10),
+                P.label(app="p").spread("zone"),
+            ],
+            ["topologySpread", "request"],
+            "counting",
+            id="a spread constraint, and no room where the minimum is",
+        ),
+        pytest.param(
+            [BIG, P.gated("example.com/quota")], ["schedulingGate"], "counting", id="a scheduling gate"
+        ),
+    ],
+)
+def test_a_minimal_core(objects, expected, proof):
+    document = why(cluster(*objects), "p", OPTIONS)
+    assert (document["answer"], kinds(document), document["proof"]["kind"]) == (
+        "impossible",
+        expected,
+        proof,
+    )
+
+
+CARDS = [BIG, device_class("gpu"), slice_on("big", gpu("g0", model="a"), gpu("g1", model="b"))]
+
+
+@pytest.mark.parametrize(
+    "objects, expected",
+    [
+        pytest.param(
+            [claim("c", request("r", count=3))], ["deviceRequest"], id="more devices than there are"
+        ),
+        pytest.param(
+            [claim("c", request("r", model("z")))],
+            ["deviceRequest", "deviceSelector"],
+            id="a selector that no device satisfies",
+        ),
+        pytest.param(
+            [claim("c", request("r", count=2), match="model")],
+            ["deviceRequest", "deviceConstraint"],
+            id="devices that do not go together",
+        ),
+    ],
+)
+def test_rules_of_claims(objects, expected):
+    document = why(cluster(*CARDS, *objects, user("p", "c")), "p", OPTIONS)
+    assert (document["answer"], kinds(document)) == ("impossible", expected)
+
+
+def test_a_device_that_a_claim_had_whole_before_it_was_shared():
+    """The pod may not go there, and that is proven although the device has shares to give."""
+    objects = [
+        BIG,
+        device_class("gpu"),
+        slice_on("big", gpu("g0", shared=True, capacity={"memory": "4"})),
+        claim("held", has=[("r", "big", "g0")], at="big", users=["v"]),
+        user("v", "held").on("big"),
+        claim("c", request("r", capacity={"memory": "1"})),
+        user("p", "c"),
+    ]
+    assert kinds(why(cluster(*objects), "p", OPTIONS)) == ["deviceRequest"]
+
+
+def test_a_tainted_device():
+    taken = slice_on("big", gpu("g0", taints=[("broken", "NoSchedule")]))
+    objects = [BIG, device_class("gpu"), taken, claim("c", request("r")), user("p", "c")]
+    document = why(cluster(*objects, gates="DRADeviceTaints=true"), "p", OPTIONS)
+    assert kinds(document) == ["deviceRequest", "deviceTaint"]
+
+
+@pytest.mark.parametrize(
+    "objects, expected",
+    [
+        pytest.param(
+            [*full("a", zone="a"), node("b", cpu="8", zone="b"), bound("c", zones=["a"])],
+            ["volumeReach", "request"],
+            id="a volume that is reached from a full node only",
+        ),
+        pytest.param([BIG], ["volumeClaim"], id="a claim that does not exist"),
+        pytest.param(
+            [BIG, WAIT, volume_claim("c", storage="wait")], ["volumeClaim"], id="a claim without a volume"
+        ),
+    ],
+)
+def test_rules_of_volumes(objects, expected):
+    assert kinds(why(cluster(*objects, P.claim("c")), "p", OPTIONS)) == expected
+
+
+# -- groups --
+
+
+@pytest.mark.parametrize(
+    "objects, expected, short",
+    [
+        pytest.param(
+            [node("a", cpu="4"), group("g", gang=3), MEMBER.times(3)],
+            ["request", "minCount"],
+            {"(the whole cluster)": 1},
+            id="one place too few in the cluster",
+        ),
+        pytest.param(
+            [
+                node("a", cpu="4").label(rack="r1"),
+                node("b", cpu="2").label(rack="r2"),
+                group("g", "rack", gang=3),
+                MEMBER.times(3),
+            ],
+            ["request", "topology", "minCount"],
+            {"r1": 1, "r2": 2},
+            id="one place too few in the largest rack",
+        ),
+    ],
+)
+def test_a_group_that_cannot_start(objects, expected, short):
+    document = why(cluster(*objects), "g", OPTIONS)
+    assert sorted(kinds(document)) == sorted(expected)
+    assert {row["domain"]: row["short"] for row in document["domains"]} == short
+    assert document["proof"]["kind"] == "countingByDomain"
+    assert list(short.values()) == sorted(short.values())
+
+
+# -- it can be placed --
+
+
+def test_a_pod_that_can_run_in_another_s_place():
+    objects = [node("n", cpu="2"), P.named("a").priority(5), P.named("b").priority(5)]
+    document = why(cluster(*objects), "b", OPTIONS)
+    assert (document["answer"], document["leftOut"], document["tier"]) == ("atACost", ["default/a"], None)
+
+
+def test_a_pod_that_a_more_important_one_would_pay_for():
+    objects = [node("n", cpu="2"), P.named("a").priority(50), P.named("b").priority(5)]
+    document = why(cluster(*objects), "b", OPTIONS)
+    assert (document["answer"], document["leftOut"]) == ("atACost", ["default/a"])
+    assert document["tier"] == {
+        "name": "scheduled[priority=50]",
+        "sense": "max",
+        "best": 1,
+        "bestBound": 1,
+        "with": 0,
+        "withBound": 0,
+        "proven": True,
+        "certain": True,
+    }
+
+
+def test_a_pod_that_runs_in_the_best_round():
+    document = why(cluster(BIG, P), "p", OPTIONS)
+    assert (document["answer"], document["placed"]) == ("placed", {"default/p": "big"})
+    assert document["greedy"] == {"default/p": "big"}
+
+
+def test_a_pod_that_another_s_eviction_makes_room_for():
+    """The lesser pod may not evict, but the pod that may takes half of the room."""
+    objects = [
+        node("n", cpu="2"),
+        pod("v").req(cpu="2").on("n").priority(5),
+        pod("high").req(cpu="1").priority(9),
+        pod("low").req(cpu="1").priority(1),
+    ]
+    answer = placeable(replace(cluster(*objects), asked=("default/low",)), OPTIONS)
+    assert (answer.verdict, answer.alone) == (Verdict.YES, False)
+
+
+@pytest.mark.parametrize(
+    "name, message",
+    [
+        ("nobody", "there is no pod 'nobody'"),
+        ("on-n", "is on node n already"),
+        ("gone", "no pod of PodGroup default/gone waits"),
+    ],
+)
+def test_who_cannot_be_asked_about(name, message):
+    running = pod("r").on("n").member("gone")
+    with pytest.raises(KubestowError, match=message):
+        why(cluster(*full("n"), group("gone", gang=1), running, P), name, OPTIONS)
+
+
+# -- promises --
+
+
+@pytest.mark.parametrize("seed", [3, 6, 8, 9, 12, 13, 16, 17, 19, 30162, 30213])
+def test_a_core_is_what_all_plans_say(seed):
+    snapshot = asked_round(seed)
+    assert snapshot is None or faults(snapshot)[0] == []
+
+
+@pytest.mark.parametrize("seed", [301, 302, 320, 328, 331])
+def test_a_core_of_a_group_is_what_all_plans_say(seed):
+    asked = asked_group(seed)
+    assert asked is None or faults(*asked)[0] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start", range(300, few_or_all(320, 340), 20))
+def test_many_cores_of_groups_are_what_all_plans_say(start):
+    found = {seed: faults(*asked) for seed in range(start, start + 20) if (asked := asked_group(seed))}
+    assert {seed: wrong for seed, (wrong, _) in found.items() if wrong} == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start", range(100, few_or_all(180, 300), 20))
+def test_many_cores_are_what_all_plans_say(start):
+    answers = {seed: faults(snapshot) for seed in range(start, start + 20) if (snapshot := asked_round(seed))}
+    assert {seed: wrong for seed, (wrong, _) in answers.items() if wrong} == {}
+    assert {kind for _, kind in answers.values()} > {"placed"}
+
+
+def unchecked_or_wrong(snapshot):
+    """What check finds about the answers for all pods that the best plan leaves out, where it does not hold.
+
+    That each removal places its pod is replayed, and that the core keeps it is searched or solved once more;
+    only in a large round may that be left to the solver's word.
+    """
+    found = []
+    judged = ("without it", "while all of them stand")[: 1 + (len(snapshot.nodes) <= MOST_NODES)]
+    for left in solve(snapshot, OPTIONS).unschedulable:
+        document = why(snapshot, left.pod, OPTIONS)
+        assert document["answer"] in ("impossible", "atACost")
+        assert document["answer"] == "atACost" or document["core"]
+        for item in check_answer(snapshot, document):
+            if item.holds is False or (item.holds is None and item.claim.startswith(judged)):
+                found.append((left.pod, item))
+    return found
+
+
+@pytest.mark.parametrize("name", ["why-four-wait", "guard-service", "rack-gang-dead-end"])
+def test_no_rule_of_an_answer_is_needless(name):
+    assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", catalogue.names())
+def test_every_pod_that_the_catalogue_leaves_out_is_answered(name):
+    assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []
+
+
+@pytest.mark.slow
+def test_every_pod_that_the_public_cases_leave_out_is_answered():
+    if not CASES.is_dir():
+        pytest.skip("the cases drawn from public reports are not here")
+    wrong = {}
+    for folder in sorted(CASES.glob("*/cluster.yaml")):
+        try:
+            snapshot = load_snapshot([folder])
+        except KubestowError:
+            continue  # input that is to be refused
+        if found := unchecked_or_wrong(replace(snapshot, kube_version=KubeVersion("1.34"))):
+            wrong[folder.parent.name] = found
+    assert wrong == {}
+
+
+def test_members_of_two_sizes_have_two_requests():
+    """Only one of the sizes is too large; that the others ask for something is needless to say."""
+    objects = [
+        node("n", cpu="4"),
+        group("g", gang=2),
+        pod("small").req(cpu="1").member("g"),
+        pod("large").req(cpu="8").member("g"),
+    ]
+    document = why(cluster(*objects), "g", OPTIONS)
+    requests = [row["text"] for row in document["core"] if row["kind"] == "request"]
+    assert requests == ["request of 8 cpu"]
+
+
+def test_a_claim_that_all_members_miss_is_one_rule():
+    objects = [BIG, group("g", gang=2), MEMBER.claim("none").times(2)]
+    document = why(cluster(*objects), "g", OPTIONS)
+    assert kinds(document) == ["volumeClaim"]
+    assert len(document["core"][0]["without"]["placed"]) == 2
+
+
+def test_an_open_question_is_answered_beside_what_runs(monkeypatch):
+    """Where it is open what others could do, the answer is that of the pod by itself."""
+    from kubestow.planners.diagnosis.why import question
+
+    def undecided(snapshot, options, like=None):
+        answer = placeable(snapshot, options, like)
+        return replace(answer, verdict=Verdict.OPEN)
+
+    monkeypatch.setattr(question, "placeable", undecided)
+    never = P.named("q").label(app="q").select(disk="ssd")
+    objects = [BIG, P.affinity("hostname", {"app": "q"}), never]
+    document = why(cluster(*objects), "p", OPTIONS)
+    assert (document["answer"], document["beside"], kinds(document)) == ("open", "what runs", ["podAffinity"])
+
+
+def test_a_tree_that_lacks_a_child():
+    objects = [
+        BIG,
+        composite("root", gang=2),
+        group("one", gang=1, parent="root"),
+        pod("p").member("one"),
+    ]
+    document = why(cluster(*objects, release="1.37"), "root", OPTIONS)
+    assert (document["subject"], kinds(document)) == ("CompositePodGroup default/root", ["minGroupCount"])
