@@ -19,6 +19,11 @@ MOVED: Final[dict[str, str]] = {
     "solver.fit_gangs": "planners.capacity.fit_gangs",
     "solver.why": "planners.diagnosis.why",
     "solver.suggest": "planners.diagnosis.suggest",
+    "solver.compare": "planners.comparison.compare",
+    "solver.upgrade": "planners.comparison.upgrade",
+    "solver.what_if": "planners.comparison.what_if",
+    "solver.round_measures": "planners.comparison.round_measures",
+    "solver.simulate": "planners.comparison.simulate",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

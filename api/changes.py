@@ -65,7 +65,7 @@ def what_if(instance: Instance, *changes: str | Path | dict[str, Any], **search:
     """
     from ..instances.what_if.apply import changed_by
     from ..instances.what_if.file import load_changes, read_changes
-    from ..solver.what_if import what_if as solve_all
+    from ..planners.comparison.what_if import what_if as solve_all
 
     for item in changes:
         if not isinstance(item, (dict, str, Path)):

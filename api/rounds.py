@@ -55,7 +55,7 @@ def compare(
     **search: Any,
 ) -> Compared:
     """Return both schedulers side by side; `search` as in `solve`."""
-    from ..solver.compare import compare as compare_both
+    from ..planners.comparison.compare import compare as compare_both
 
     found = compare_both(
         snapshot_from(instance), search_options(search), progress, without_evictions=without_evictions
@@ -149,10 +149,10 @@ def simulate(
     from ..instances import catalogue, scenarios
     from ..instances.scenario_loader import load_scenario
     from ..models.features import FeatureGates
+    from ..planners.comparison.simulate import OptimalScheduler
     from ..simulation.engine import Simulation
     from ..simulation.greedy import GreedyScheduler
     from ..simulation.summary import document_of
-    from ..solver.simulate import OptimalScheduler
 
     loaded = load_scenario(scenarios.locate(str(scenario)), catalogue.locate, FeatureGates())
     schedulers: dict[str, SchedulerFactory] = {"greedy": GreedyScheduler, "optimal": OptimalScheduler}

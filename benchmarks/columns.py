@@ -14,13 +14,13 @@ from kubestow.instances.generated import deployments, packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.pod import Pod
 from kubestow.models.snapshot import Snapshot
+from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation
 from kubestow.solver.api import load_solver, solve_round
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.patterns.column_generation import ColumnGeneration
 from kubestow.solver.plans.outcome import SolvedRound
 from kubestow.solver.search.tier_bounds import Bounding
-from kubestow.solver.simulate import OptimalScheduler
 
 from .registry import BenchSpec, Column, register
 from .simulation import scenario

@@ -7,9 +7,9 @@ from typing import Any
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.pod import Pod
 from kubestow.models.scenario import SECOND, Arrivals, Cordon, Kind, Scenario, TimedEvent
+from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation
 from kubestow.solver.api import load_solver
-from kubestow.solver.simulate import OptimalScheduler
 
 from .registry import BenchSpec, Column, register
 

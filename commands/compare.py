@@ -84,12 +84,12 @@ def compare(
     --against it shows what an upgrade of kube-scheduler costs: the pods that would start, wait, move or be
     evicted under the other release.
     """
+    from ..planners.comparison.compare import compare as compare_round
+    from ..planners.comparison.compare import regressions
+    from ..planners.comparison.upgrade import upgrade
     from ..reports.comparison import comparison_report, differing
     from ..reports.document import read_comparison
     from ..reports.upgrade import changed, upgrade_report
-    from ..solver.compare import compare as compare_round
-    from ..solver.compare import regressions
-    from ..solver.upgrade import upgrade
 
     search = search_of(choices)
     if against is not None and without_evictions:

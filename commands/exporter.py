@@ -143,7 +143,7 @@ def _round(
     metrics: Metrics, arguments: tuple[str, ...], search: SolveOptions, choices: dict[str, Any]
 ) -> bool:
     """Read and solve one round; return whether an interrupt ended it early."""
-    from ..solver.round_measures import measured
+    from ..planners.comparison.round_measures import measured
 
     metrics.begun()
     start = time.monotonic()

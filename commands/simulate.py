@@ -149,7 +149,7 @@ def _run(scenario: Scenario, name: str, log: OutputFile | None, several: bool) -
     if name == "greedy":
         run = Simulation(scenario, GreedyScheduler)
     else:
-        from ..solver.simulate import OptimalScheduler
+        from ..planners.comparison.simulate import OptimalScheduler
 
         run = Simulation(scenario, OptimalScheduler)
     if log is not None:

@@ -86,9 +86,9 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
     cluster.
     """
     from ..instances.what_if.apply import changed_by
+    from ..planners.comparison.what_if import what_if as solve_all
     from ..reports.narration import what_was_solved
     from ..reports.what_if import changed, what_if_report
-    from ..solver.what_if import what_if as solve_all
 
     search = search_of(choices)
     if len(instance_names(instances, choices)) > 1:

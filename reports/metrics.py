@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric
 
-    from ..solver.round_measures import RoundMeasures
+    from ..planners.comparison.round_measures import RoundMeasures
 
 Values = float | dict[str, float]
 """A number, or one for each value of the label."""

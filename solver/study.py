@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 from ..models.errors import KubestowError, is_interrupt
 from ..models.snapshot import Snapshot
 from ..models.study import StudiedInstance, StudiedTier, Study
+from ..planners.comparison.compare import compared
 from .api import load_solver, solve_both
-from .compare import compared
 from .decomposition.base import Lost
 from .decomposition.engine import engine_for
 

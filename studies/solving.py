@@ -14,8 +14,8 @@ from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
 from ..models.features import FeatureGates
 from ..models.study_row import StudyRow
+from ..planners.comparison.what_if import settled
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
-from ..solver.what_if import settled
 from .rows import Solved, about_run, failed
 
 if TYPE_CHECKING:

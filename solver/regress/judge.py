@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ...models.regress import JudgedRound, JudgedTier, Verdict
 from ...models.suite import is_beyond
-from ..compare import is_worse
+from ...planners.comparison.compare import is_worse
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -23,8 +23,8 @@ from kubestow.framework.runs.free_nodes import FreeNodes, free_nodes
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
+from kubestow.planners.comparison.round_measures import RoundMeasures, SchedulerMeasures
 from kubestow.reports.metrics import COUNTERS, GAUGES, Metrics
-from kubestow.solver.round_measures import RoundMeasures, SchedulerMeasures
 
 DOCS = Path(kubestow.__path__[0]) / "docs"
 EXPORTED = {*GAUGES, *COUNTERS}
@@ -149,7 +149,7 @@ def test_it_goes_on_after_an_error_and_serves_the_last_round(monkeypatch):
         if len(waited) == 2:
             raise Enough
 
-    monkeypatch.setattr("kubestow.solver.round_measures.measured", solve)
+    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", solve)
     monkeypatch.setattr("kubestow.commands.exporter.rest", sleep)
     result = run(INSTANCE, "--interval", "1h", "--listen", "127.0.0.1:0", "--time-limit", "7", "-q")
     assert result.exit_code == 70  # the test's own exception
@@ -192,7 +192,7 @@ def failed_round(number):
     ],
 )
 def test_a_server_that_is_told_to_stop_ends_with(number, code, words, solve, sleep, monkeypatch):
-    monkeypatch.setattr("kubestow.solver.round_measures.measured", lambda *_: solve(number))
+    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: solve(number))
     monkeypatch.setattr("kubestow.commands.exporter.rest", lambda seconds: sleep(number))
     result = run(INSTANCE, "--listen", "127.0.0.1:0", "-q")
     assert (result.exit_code, result.stderr.splitlines()[-1]) == (code, f"kubestow: {words}")
@@ -200,14 +200,14 @@ def test_a_server_that_is_told_to_stop_ends_with(number, code, words, solve, sle
 
 def test_one_round_that_is_stopped_by_sigterm_ends_as_by_ctrl_c(monkeypatch):
     monkeypatch.setattr(
-        "kubestow.solver.round_measures.measured", lambda *_: interrupted_round(signal.SIGTERM)
+        "kubestow.planners.comparison.round_measures.measured", lambda *_: interrupted_round(signal.SIGTERM)
     )
     assert run(INSTANCE, "--once").exit_code == 130
 
 
 def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypatch):
     ended = MEASURES._replace(interrupted=True)
-    monkeypatch.setattr("kubestow.solver.round_measures.measured", lambda *_: ended)
+    monkeypatch.setattr("kubestow.planners.comparison.round_measures.measured", lambda *_: ended)
     result = run(INSTANCE, "--once")
     assert result.exit_code == 130
     assert samples(result.stdout)["kubestow_pods_placed", "optimal"] == 4

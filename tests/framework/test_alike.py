@@ -11,11 +11,11 @@ from support.why_rounds import asked_round
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.index.podinfo import PodInfo
+from kubestow.planners.comparison import simulate
+from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
 from kubestow.planners.diagnosis.why.subjects import find_subject
-from kubestow.solver import simulate
 from kubestow.solver.api import solve_round
-from kubestow.solver.simulate import OptimalScheduler
 
 SEEDS = [0, 2, 3, 4, 6, 8, 9]
 """One round of each family at least, with pods that wait."""

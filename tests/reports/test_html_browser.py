@@ -13,13 +13,13 @@ from kubestow.instances.manifests import load_snapshot
 from kubestow.models.kube_version import KubeVersion
 from kubestow.models.search_point import SearchPoint
 from kubestow.models.study import StudiedInstance, StudiedTier, Study
+from kubestow.planners.comparison.compare import compare, compared
+from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.html.page import round_page, simulation_page, study_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
 from kubestow.solver.api import SolveOptions, solve_greedy
-from kubestow.solver.compare import compare, compared
 from kubestow.solver.plans.reopen import reopen
-from kubestow.solver.upgrade import upgrade
 
 from .test_timeline import STORY, log, run, simulated
 

@@ -19,6 +19,8 @@ from kubestow.models.errors import InputError
 from kubestow.models.kube_version import KubeVersion
 from kubestow.models.plan import Plan, Stats, Tier, Unschedulable
 from kubestow.models.study import StudiedInstance, Study
+from kubestow.planners.comparison.compare import compared
+from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.figures import tiers
 from kubestow.reports.html.answers import tier_rows
 from kubestow.reports.html.cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
@@ -26,10 +28,8 @@ from kubestow.reports.html.page import round_page, study_page
 from kubestow.reports.html.reading import Rounds, read_document
 from kubestow.reports.html.rules import budget_rows, seats, spread_rows
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.compare import compared
 from kubestow.solver.plans.reopen import reopen
 from kubestow.solver.plans.replay import ReplayFailure
-from kubestow.solver.upgrade import upgrade
 
 
 def reopened(plan, snapshot):

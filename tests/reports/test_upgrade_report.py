@@ -6,9 +6,9 @@ import pytest
 from support.builders import cluster, node, pod
 
 from kubestow.models.kube_version import KubeVersion
+from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.layout import show
 from kubestow.reports.upgrade import upgrade_report
-from kubestow.solver.upgrade import upgrade
 
 EVEN = [
     node("a", cpu="10", memory="10Gi"),

@@ -18,9 +18,9 @@ from kubestow.models.kube_version import KubeVersion
 from kubestow.models.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.scheduling import PodGroup
 from kubestow.models.snapshot import Snapshot
+from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation import groups as simulated_groups
 from kubestow.simulation.greedy import GreedyScheduler
-from kubestow.solver.simulate import OptimalScheduler
 
 BOTH = pytest.mark.parametrize("scheduler", [GreedyScheduler, OptimalScheduler])
 KIND = "apiVersion: scheduling.k8s.io/v1alpha2, kind: PodGroup, metadata: {name: g}"

@@ -6,8 +6,8 @@ import pytest
 from support.simulating import Run, bundled, scenario
 
 from kubestow.models.scenario import SECOND
-from kubestow.solver import simulate
-from kubestow.solver.simulate import OptimalScheduler
+from kubestow.planners.comparison import simulate
+from kubestow.planners.comparison.simulate import OptimalScheduler
 
 # Two budgets cover the victim, with room: the eviction API answers 500, and its guard forbids to delete it.
 TWO_BUDGETS = """

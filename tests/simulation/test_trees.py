@@ -17,8 +17,8 @@ from kubestow.models.kube_version import KubeVersion
 from kubestow.models.pod import Pod
 from kubestow.models.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.scheduling import CompositePodGroup, PodGroup, Workload
+from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.greedy import GreedyScheduler
-from kubestow.solver.simulate import OptimalScheduler
 
 BOTH = pytest.mark.parametrize("scheduler", [GreedyScheduler, OptimalScheduler])
 

@@ -9,9 +9,9 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.generated import packing
 from kubestow.instances.manifests import load_snapshot, snapshot_of
+from kubestow.planners.comparison.compare import compare
 from kubestow.reports.html.page import round_page
 from kubestow.reports.html.reading import Rounds
-from kubestow.solver.compare import compare
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.reopen import reopen
 

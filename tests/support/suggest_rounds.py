@@ -8,12 +8,12 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.errors import KubestowError
 from kubestow.models.step_costs import StepCosts
+from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of
 from kubestow.planners.diagnosis.suggest.step import Menu
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.api import solve_round
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.what_if import settled
 from support.device_rounds import tiny_mixed
 from support.group_rounds import tiny_groups
 from support.guard_rounds import tiny_guards

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ....models import tiers
 from ....models.progress import unwatched
 from ....solver.api import solve_both, solve_round
-from ....solver.what_if import settled
+from ...comparison.what_if import settled
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 from ....models.errors import KubestowError
 from ....models.tiers import ASKED, KEPT
 from ....solver.api import solve_round
-from ....solver.what_if import settled
+from ...comparison.what_if import settled
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
 from .step import Profile

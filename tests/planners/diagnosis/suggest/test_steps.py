@@ -11,11 +11,11 @@ from support.devices import claim, device_class, gpu, request, slice_on, user
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.instances.what_if.file import read_changes
 from kubestow.models.step_costs import DEFAULT_COSTS, StepCosts
+from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.api import solve
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.what_if import settled
 
 OPTIONS = SolveOptions(workers=1, time_limit=60)
 P = pod("p").req(cpu="2").priority(10)

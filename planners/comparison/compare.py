@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
-from ..models.progress import unwatched
-from .api import SolveOptions, solve, solve_both
+from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
+from ...models.progress import unwatched
+from ...solver.api import SolveOptions, solve, solve_both
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ..models.progress import Watch
-    from ..models.snapshot import Snapshot
-    from .options import ProgressCallback
+    from ...models.progress import Watch
+    from ...models.snapshot import Snapshot
+    from ...solver.options import ProgressCallback
 
 
 def compare(

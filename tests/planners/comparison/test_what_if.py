@@ -5,8 +5,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.what_if import budget, changed, cluster, node, pod, workload
 
+from kubestow.planners.comparison.what_if import settled, what_if
 from kubestow.solver.api import SolveOptions, solve, solve_both
-from kubestow.solver.what_if import settled, what_if
 
 ONE = SolveOptions(workers=1, time_limit=30)
 WEB = "ReplicaSet/web"
@@ -202,7 +202,7 @@ def interrupted(monkeypatch, at, *, within):
         stats = plans[0].stats.model_copy(update={"interrupted": True})
         return plans[0].model_copy(update={"stats": stats}), plans[1]
 
-    monkeypatch.setattr("kubestow.solver.what_if.solve_both", both)
+    monkeypatch.setattr("kubestow.planners.comparison.what_if.solve_both", both)
     before = cluster(node("n1"), node("n2"), TAKES_ALL)
     return what_if(before, [changed(before, {"cordon": name}) for name in ("n1", "n2")], ONE)
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..framework.build import build_cluster
-from ..framework.measures.fragmentation import fragmentation
-from ..framework.runs.free_nodes import free_nodes
-from ..framework.state.state import State
-from .api import solve_both
+from ...framework.build import build_cluster
+from ...framework.measures.fragmentation import fragmentation
+from ...framework.runs.free_nodes import free_nodes
+from ...framework.state.state import State
+from ...solver.api import solve_both
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..framework.runs.free_nodes import FreeNodes
-    from ..models.plan import Plan
-    from ..models.snapshot import Snapshot
-    from .options import SolveOptions
+    from ...framework.runs.free_nodes import FreeNodes
+    from ...models.plan import Plan
+    from ...models.snapshot import Snapshot
+    from ...solver.options import SolveOptions
 
 
 class SchedulerMeasures(NamedTuple):

@@ -5,15 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..models.plan import ChangedPod, ChangedTier, PodChange, Upgrade
-from ..models.progress import unwatched
-from .api import solve_greedy_round
+from ...models.plan import ChangedPod, ChangedTier, PodChange, Upgrade
+from ...models.progress import unwatched
+from ...solver.api import solve_greedy_round
 
 if TYPE_CHECKING:
-    from ..models.kube_version import KubeVersion
-    from ..models.plan import Plan
-    from ..models.progress import Watch
-    from ..models.snapshot import Snapshot
+    from ...models.kube_version import KubeVersion
+    from ...models.plan import Plan
+    from ...models.progress import Watch
+    from ...models.snapshot import Snapshot
 
 
 def upgrade(snapshot: Snapshot, against: KubeVersion, watch: Watch = unwatched) -> Upgrade:

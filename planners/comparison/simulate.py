@@ -12,27 +12,27 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ..framework.cycle.cycle import find_node
-from ..framework.cycle.runtime import framework_for
-from ..framework.vocabulary import names
-from ..models.memory import collect_young
-from ..models.meta import Condition
-from ..simulation.agenda import LATE
-from ..simulation.groups import Groups
-from .api import solve_round
-from .options import SolveOptions
-from .plans.making_room import room_of
+from ...framework.cycle.cycle import find_node
+from ...framework.cycle.runtime import framework_for
+from ...framework.vocabulary import names
+from ...models.memory import collect_young
+from ...models.meta import Condition
+from ...simulation.agenda import LATE
+from ...simulation.groups import Groups
+from ...solver.api import solve_round
+from ...solver.options import SolveOptions
+from ...solver.plans.making_room import room_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..framework.dra.allocation import Allocation
-    from ..framework.index.group_names import UnitName
-    from ..framework.queue.queued_pod import QueuedPod
-    from ..models.pod import Pod
-    from ..simulation.effects import Effects
-    from .plans.making_room import Room
-    from .plans.outcome import SolvedRound
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.group_names import UnitName
+    from ...framework.queue.queued_pod import QueuedPod
+    from ...models.pod import Pod
+    from ...simulation.effects import Effects
+    from ...solver.plans.making_room import Room
+    from ...solver.plans.outcome import SolvedRound
 
 
 class OptimalScheduler:

@@ -5,27 +5,27 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ..models.admission import PriorityClasses, admit
-from ..models.errors import is_interrupt
-from ..models.progress import unwatched
-from ..models.recount import counted_anew
-from ..models.requests import in_units, pod_requests
-from ..models.tiers import importance
-from ..models.what_if import MadeAgain, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
-from ..simulation.daemons import daemons_on
-from .api import SolveOptions, solve_both
+from ...models.admission import PriorityClasses, admit
+from ...models.errors import is_interrupt
+from ...models.progress import unwatched
+from ...models.recount import counted_anew
+from ...models.requests import in_units, pod_requests
+from ...models.tiers import importance
+from ...models.what_if import MadeAgain, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
+from ...simulation.daemons import daemons_on
+from ...solver.api import SolveOptions, solve_both
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ..models.changes import Changed
-    from ..models.node import Node
-    from ..models.plan import Plan, Tier
-    from ..models.pod import Pod
-    from ..models.progress import Watch
-    from ..models.snapshot import Snapshot
-    from ..models.what_if import Fate
-    from .options import ProgressCallback
+    from ...models.changes import Changed
+    from ...models.node import Node
+    from ...models.plan import Plan, Tier
+    from ...models.pod import Pod
+    from ...models.progress import Watch
+    from ...models.snapshot import Snapshot
+    from ...models.what_if import Fate
+    from ...solver.options import ProgressCallback
 
 _PODS: Final = "pods"
 

@@ -1,0 +1,1 @@
+"""Comparisons of schedulers, releases and cluster changes."""
