@@ -24,6 +24,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.what_if": "planners.comparison.what_if",
     "solver.round_measures": "planners.comparison.round_measures",
     "solver.simulate": "planners.comparison.simulate",
+    "solver.check": "planners.check",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

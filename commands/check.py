@@ -48,9 +48,9 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     it is not asked again. Exit code 1: a claim does not hold.
     """
     from ..models.errors import InputError, KubestowError
+    from ..planners.check.documents import check_document, instance_of
     from ..reports.check import check_report
     from ..reports.document import read_document
-    from ..solver.check.documents import check_document, instance_of
 
     with click.open_file(file, "rb") as stream:
         data = stream.read()

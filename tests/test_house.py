@@ -128,25 +128,25 @@ def test_the_replay_never_meets_the_encoders(module):
     assert not [m for m in behind if any(n.startswith("ortools") for n in imported(file_of(m)))]
 
 
-@pytest.mark.parametrize("module", sorted(m for m in ARROWS if m.startswith("solver.check")))
+@pytest.mark.parametrize("module", sorted(m for m in ARROWS if m.startswith("planners.check")))
 def test_a_check_meets_no_encoder_and_one_solver(module):
     """What is checked is checked without what made it, not even through others."""
     behind = reachable(ARROWS, module) | {module}
     assert not {m for m in behind if m.startswith("encoders")}
     asking = {m for m in behind if any(n.startswith("ortools") for n in imported(file_of(m)))}
-    assert {m for m in asking if not m.startswith("solver.check.booleans")} <= {"solver.model.cp_solver"}
+    assert {m for m in asking if not m.startswith("planners.check.booleans")} <= {"solver.model.cp_solver"}
 
 
 def test_a_check_of_sums_loads_no_solver():
     """The second model is there only once a core is asked about that nothing else proves."""
-    code = "import sys, kubestow.solver.check.documents; sys.exit('ortools' in sys.modules)"
+    code = "import sys, kubestow.planners.check.documents; sys.exit('ortools' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
 def test_the_recount_stands_on_the_objects_alone():
     """A sum is added up by other code than that which made it: no index, no filter, no proof."""
-    behind = reachable(ARROWS, "solver.check.recount")
-    parts = {"solver.check.proved", "solver.check.recount_pods"}
+    behind = reachable(ARROWS, "planners.check.recount")
+    parts = {"planners.check.proved", "planners.check.recount_pods"}
     assert {module.partition(".")[0] for module in behind - parts} == {"models"}
 
 

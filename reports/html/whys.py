@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InputError, KubestowError
 from ...models.plan import Limits
-from ...solver.check.shapes import require_answer
+from ...planners.check.shapes import require_answer
 from ..why import headline
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from kubestow.instances.generators.registry import FAMILIES, generate
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import KubestowError
 from kubestow.models.quantity import parse_quantity
-from kubestow.solver.check.documents import check_document
+from kubestow.planners.check.documents import check_document
 
 SEEDS = (0, 1)
 # 1.36 serves these kinds in other versions; they are held by the models' own rules.

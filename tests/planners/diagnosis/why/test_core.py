@@ -15,11 +15,11 @@ from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
 from kubestow.models.kube_version import KubeVersion
+from kubestow.planners.check.answers import check_answer
+from kubestow.planners.check.exhaustive import MOST_NODES
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
-from kubestow.solver.check.answers import check_answer
-from kubestow.solver.check.exhaustive import MOST_NODES
 
 CASES = ROOT.parent / "shared" / "cases"
 P = pod("p").req(cpu="2").priority(10)

@@ -8,10 +8,10 @@ from support.oracle.placing import places_any
 from support.why_rounds import OPTIONS, asked_round
 
 from kubestow.framework.build import build_cluster
+from kubestow.planners.check.documents import check_document
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
 from kubestow.planners.diagnosis.why.subjects import find_subject
-from kubestow.solver.check.documents import check_document
 
 P = pod("p").req(cpu="2").priority(10)
 MANY = 9

@@ -8,9 +8,9 @@ from support.why_rounds import OPTIONS
 
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.models.plan import Tier
+from kubestow.planners.check.documents import check_document
 from kubestow.planners.diagnosis.why.price import difference
 from kubestow.planners.diagnosis.why.question import why
-from kubestow.solver.check.documents import check_document
 
 P = pod("p").req(cpu="2").priority(10)
 TAKEN = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P, P.named("q")]

@@ -15,9 +15,9 @@ from ...framework.dra.extended import requested
 from ...framework.rules.spread import hard_constraints
 from ...framework.state.moves import Bind, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ..plans.objective import valuate
-from ..plans.outcome import Outcome
-from ..plans.replay import inadmissible
+from ...solver.plans.objective import valuate
+from ...solver.plans.outcome import Outcome
+from ...solver.plans.replay import inadmissible
 from .device_ways import DeviceWays, TooManyWays
 
 if TYPE_CHECKING:

@@ -19,10 +19,10 @@ from support.why_rounds import OPTIONS
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.resource_api import ResourceClaim
+from kubestow.planners.check.booleans.resolve import solved_again
+from kubestow.planners.check.documents import check_document
+from kubestow.planners.check.exhaustive import MOST_NODES
 from kubestow.planners.diagnosis.why.question import why
-from kubestow.solver.check.booleans.resolve import solved_again
-from kubestow.solver.check.documents import check_document
-from kubestow.solver.check.exhaustive import MOST_NODES
 
 KEEPS = "while all of them stand no plan places it"
 FAMILIES = (tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny, tiny_volumes, tiny_trees)

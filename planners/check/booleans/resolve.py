@@ -13,10 +13,10 @@ from ....framework.dra.allocation import Pick, write
 from ....framework.dra.index import claim_keys, device_index
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....framework.state.state import State
-from ...plans.device_allocations import newest_devices
-from ...plans.objective import valuate
-from ...plans.outcome import Outcome
-from ...plans.replay import follow, inadmissible
+from ....solver.plans.device_allocations import newest_devices
+from ....solver.plans.objective import valuate
+from ....solver.plans.outcome import Outcome
+from ....solver.plans.replay import follow, inadmissible
 from .devices import add_devices
 from .model import Booleans, TooLarge
 from .pods import add_pods

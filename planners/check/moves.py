@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Final
 from ...models.eviction_limits import EvictionLimits
 from ...models.moves import MoveOptions
 from ...models.progress import unwatched
-from ...planners.disruption.moves.drained import check_drained, stages_of
-from ...planners.disruption.moves.moving import moving
-from ...planners.disruption.moves.replay import changes_of
-from ...planners.disruption.moves.replay import replay as replay_moves
-from ...planners.disruption.moves.task import DrainOptions, task_of
-from ..plans.replay import ReplayFailure
+from ...solver.plans.replay import ReplayFailure
+from ..disruption.moves.drained import check_drained, stages_of
+from ..disruption.moves.moving import moving
+from ..disruption.moves.replay import changes_of
+from ..disruption.moves.replay import replay as replay_moves
+from ..disruption.moves.task import DrainOptions, task_of
 from .answers import Finding
 
 if TYPE_CHECKING:

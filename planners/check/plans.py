@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Final
 from ...framework.build import build_cluster
 from ...models import tiers
 from ...models.tiers import PREFERENCES
-from ...planners.diagnosis.why.counting import covering
-from ...planners.diagnosis.why.reasons import Subject, reasons_of
-from ..plans.device_allocations import chosen_devices
-from ..plans.greedy_baseline import greedy_outcome
-from ..plans.objective import valuate
-from ..plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
+from ...solver.plans.device_allocations import chosen_devices
+from ...solver.plans.greedy_baseline import greedy_outcome
+from ...solver.plans.objective import valuate
+from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
+from ..diagnosis.why.counting import covering
+from ..diagnosis.why.reasons import Subject, reasons_of
 from .answers import Finding
 
 if TYPE_CHECKING:

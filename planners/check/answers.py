@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...framework.build import build_cluster
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
-from ...planners.diagnosis.why.domains import counting_proof_of_group, domain_counts
-from ...planners.diagnosis.why.reasons import lifted, reasons_of
-from ...planners.diagnosis.why.spread_counts import counts_of
-from ...planners.diagnosis.why.subjects import find_subject
-from ..plans.device_allocations import chosen_devices, written
-from ..plans.objective import valuate
-from ..plans.replay import ReplayFailure, follow, inadmissible, moves_of, outcome_of
+from ...solver.plans.device_allocations import chosen_devices, written
+from ...solver.plans.objective import valuate
+from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, outcome_of
+from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
+from ..diagnosis.why.reasons import lifted, reasons_of
+from ..diagnosis.why.spread_counts import counts_of
+from ..diagnosis.why.subjects import find_subject
 from .exhaustive import MOST_NODES, places_any
 from .prices import fault_of_place, fault_of_price
 from .recount import faults_of_counting
@@ -34,8 +34,8 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ...models.snapshot import Snapshot
-    from ...planners.diagnosis.why.reasons import Reason, Subject
-    from ..plans.outcome import Outcome
+    from ...solver.plans.outcome import Outcome
+    from ..diagnosis.why.reasons import Reason, Subject
 
 
 _UNREAD = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")

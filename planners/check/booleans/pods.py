@@ -11,7 +11,7 @@ from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import preemptor_nodes, units
 from ....framework.rules.groups import OFF_KEY, Group, groups
 from ....framework.vocabulary import names
-from ...plans.preemptors import serves
+from ....solver.plans.preemptors import serves
 
 if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster

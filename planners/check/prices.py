@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
 from ...framework.state.state import State
-from ..plans.nominations import derive_nominations
-from ..plans.objective import valuate
+from ...solver.plans.nominations import derive_nominations
+from ...solver.plans.objective import valuate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...framework.index.cluster import Cluster
     from ...models.snapshot import Snapshot
-    from ..plans.outcome import Outcome
+    from ...solver.plans.outcome import Outcome
 
 
 def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, Any]) -> str:

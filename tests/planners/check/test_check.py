@@ -17,11 +17,11 @@ from kubestow.cli import main
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
+from kubestow.planners.check.documents import check_document
+from kubestow.planners.check.exhaustive import MOST_NODES, places_any
 from kubestow.planners.comparison.compare import compare
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
-from kubestow.solver.check.documents import check_document
-from kubestow.solver.check.exhaustive import MOST_NODES, places_any
 
 P = pod("p").req(cpu="2").priority(10)
 GUARDED = [
