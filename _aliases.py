@@ -25,6 +25,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.round_measures": "planners.comparison.round_measures",
     "solver.simulate": "planners.comparison.simulate",
     "solver.check": "planners.check",
+    "apply": "planners.apply",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -78,8 +78,8 @@ class Solution(Shown):
         InputError
             Where the plan may not be carried out, as one of a round without uids.
         """
-        from ..apply.reading import refuse
-        from ..apply.requests import requests_of
+        from ..planners.apply.reading import refuse
+        from ..planners.apply.requests import requests_of
         from ..reports.document import as_yaml
 
         refuse(self.plan.instance, self.plan)

@@ -35,13 +35,13 @@ def apply_plan(plan: str, scheduler: str | None, printing: Printing) -> None:
     waits, claims, volumes and bindings come in the order of the plan's steps, as documents or as a script for
     kubectl. The script only looks, unless it is run as `APPLY=1 sh plan.sh`; kubestow sends nothing itself.
     """
-    from ..apply.reading import read_plan
-    from ..apply.requests import requests_of
+    from ..planners.apply.reading import read_plan
+    from ..planners.apply.requests import requests_of
 
     _, found = read_plan(plan, scheduler)
     requests = requests_of(found)
     if printing.output == "script":
-        from ..apply.script import script_of
+        from ..planners.apply.script import script_of
 
         click.echo(script_of(found.instance, requests), nl=False)
         return

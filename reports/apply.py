@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..apply.request import Request
 from ..models.plan import Plan
+from ..planners.apply.request import Request
 from .layout import section
 from .section import Kind
 from .words import count

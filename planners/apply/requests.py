@@ -19,8 +19,8 @@ from .volumes import volumes_bound
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.plan import Plan, Step
-    from ..models.plan_objects import TouchedPod
+    from ...models.plan import Plan, Step
+    from ...models.plan_objects import TouchedPod
 
 _JSON = "application/json"
 _PODS = "pods"

@@ -9,9 +9,9 @@ from click.testing import CliRunner
 from support.applying import cluster_of
 from support.builders import budget, cluster, manifest, node, pod
 
-from kubestow.apply.reading import read_plan
-from kubestow.apply.requests import requests_of
 from kubestow.cli import main
+from kubestow.planners.apply.reading import read_plan
+from kubestow.planners.apply.requests import requests_of
 from kubestow.solver.api import solve_both
 
 HOSTILE = [

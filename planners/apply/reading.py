@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from ..instances.documents import the_document
-from ..instances.files import read_file
-from ..models.errors import InputError
-from ..models.plan import Plan
-from ..models.validation.creation.names import label_name, subdomain
+from ...instances.documents import the_document
+from ...instances.files import read_file
+from ...models.errors import InputError
+from ...models.plan import Plan
+from ...models.validation.creation.names import label_name, subdomain
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.plan_objects import PlanObjects
+    from ...models.plan_objects import PlanObjects
 
 _WANTED = "a plan, as `kubestow solve -o json` prints it"
 _OF_THE_CLUSTER = ("Node", "PersistentVolume")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import zlib
 from typing import TYPE_CHECKING, Any
 
-from ..models.meta import generated_name
+from ...models.meta import generated_name
 from .forms import awaited, patched, status_patched, status_tested
 from .places import Place
 from .request import Request
@@ -17,7 +17,7 @@ from .request import Request
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod
+    from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod
 
 _FINALIZER = "resource.kubernetes.io/delete-protection"
 _EXTENDED = "resource.kubernetes.io/extended-resource-claim"

@@ -17,9 +17,9 @@ from support.storage import MAKE, WAIT, claim, volume
 from support.strategies import small
 from support.volume_rounds import tiny_volumes
 
-from kubestow.apply.requests import requests_of
-from kubestow.apply.script import script_of
 from kubestow.instances import catalogue
+from kubestow.planners.apply.requests import requests_of
+from kubestow.planners.apply.script import script_of
 from kubestow.solver.api import solve_both
 
 KUBECTL = shutil.which("kubectl")

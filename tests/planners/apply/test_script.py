@@ -10,10 +10,10 @@ import pytest
 from support.applying import cluster_of
 from support.builders import budget, cluster, manifest, node, pod
 
-from kubestow.apply.places import Place
-from kubestow.apply.request import Request, Wait
-from kubestow.apply.requests import requests_of
-from kubestow.apply.script import script_of
+from kubestow.planners.apply.places import Place
+from kubestow.planners.apply.request import Request, Wait
+from kubestow.planners.apply.requests import requests_of
+from kubestow.planners.apply.script import script_of
 from kubestow.solver.api import solve_both
 
 NASTY = [

@@ -14,7 +14,7 @@ from .places import Place
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.plan_objects import TouchedVolumeClaim
+    from ...models.plan_objects import TouchedVolumeClaim
     from .request import Request
 
 _SELECTED_NODE = "volume.kubernetes.io/selected-node"
