@@ -26,6 +26,8 @@ MOVED: Final[dict[str, str]] = {
     "solver.simulate": "planners.comparison.simulate",
     "solver.check": "planners.check",
     "apply": "planners.apply",
+    "solver.regress": "studies.regress",
+    "solver.study": "studies.batch",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

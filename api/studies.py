@@ -53,7 +53,7 @@ class Study:
             Hears of each instance when it is done.
         """
         from ..models.study import StudiedInstance
-        from ..solver.study import study
+        from ..studies.batch import study
 
         rows: list[Snapshot | StudiedInstance] = []
         for instance in self.instances:

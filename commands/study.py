@@ -70,7 +70,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
         return
     refuse_stray_options()
     from ..models.study import ERROR
-    from ..solver.study import study as solve_all
+    from ..studies.batch import study as solve_all
 
     options = search_of(choices)
     number = 0

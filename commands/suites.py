@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from ..models.regress import Regression, TimedInstance, Timing
     from ..models.study import StudiedInstance
     from ..models.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
-    from ..solver.regress.rounds import SolvedSuite
-    from ..solver.regress.timing import Installed
+    from ..studies.regress.rounds import SolvedSuite
+    from ..studies.regress.timing import Installed
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ def judged_suite(argument: str, choices: Mapping[str, Any]) -> JudgedSuite:
     from .. import __version__
     from ..instances.suites.file import load_suite
     from ..instances.suites.known import load_known
-    from ..solver.regress.timing import other_kubestow, this_kubestow
+    from ..studies.regress.timing import other_kubestow, this_kubestow
 
     against, only = choices["against"], choices["only"]
     if against is None and choices["max_ratio"] is not None:
@@ -100,7 +100,7 @@ def solved_suite(
     from .. import __version__
     from ..models.regress import Regression
     from ..solver.options import SolveOptions
-    from ..solver.regress.rounds import judge_suite, solve_suite
+    from ..studies.regress.rounds import judge_suite, solve_suite
 
     options = SolveOptions(time_limit=suite.time_limit, seed=suite.seed, prefer=suite.prefer)
     if suite.workers is not None:
@@ -121,7 +121,7 @@ def solved_suite(
 def known_after(judged: JudgedSuite, *, accept_worse: bool) -> dict[str, KnownInstance]:
     """Return what is known of a suite now."""
     from .. import __version__
-    from ..solver.regress.rounds import best_known
+    from ..studies.regress.rounds import best_known
 
     return best_known(
         judged.solved, judged.regression.instances, judged.known, __version__, accept_worse=accept_worse
@@ -138,7 +138,7 @@ def write(path: str, text: str) -> None:
 
 def _timed(judged: JudgedSuite, ours: Installed, other: Installed, choices: Mapping[str, Any]) -> Timing:
     """Time the rounds that were solved."""
-    from ..solver.regress.timing import in_turns
+    from ..studies.regress.timing import in_turns
 
     suite = judged.suite
     calls = {each.name: _call(suite, each) for each in suite.instances if each.name in judged.solved.found}

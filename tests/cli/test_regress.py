@@ -19,7 +19,7 @@ from kubestow.instances import catalogue
 from kubestow.instances.suites.file import load_suite
 from kubestow.instances.suites.known import load_known
 from kubestow.models.tiers import OF_LEVEL
-from kubestow.solver.regress.timing import Installed
+from kubestow.studies.regress.timing import Installed
 
 POD = pod("p").req(cpu="1")
 
@@ -286,7 +286,7 @@ def test_an_interrupted_suite_writes_nothing(suite, monkeypatch):
 
     rewrite(suite, "greedy", value=1)
     before = (suite / "best-known.yaml").read_text()
-    monkeypatch.setattr("kubestow.solver.study.solve_both", interrupt)
+    monkeypatch.setattr("kubestow.studies.batch.solve_both", interrupt)
     answer = run("run", suite, "--update", "-q", code=130)
     assert "nothing was written" in answer.stderr
     assert (suite / "best-known.yaml").read_text() == before
@@ -333,7 +333,7 @@ def test_an_interrupted_timing_leaves_what_was_judged(suite, tmp_path, monkeypat
     def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("kubestow.solver.regress.timing.in_turns", interrupt)
+    monkeypatch.setattr("kubestow.studies.regress.timing.in_turns", interrupt)
     answer = run("check", suite, "--against", other_version(tmp_path, "exit 0"), "-q", code=130)
     assert unfolded(answer.stdout) == f"3 instances of {suite}: 3 as best known; interrupted"
 
@@ -343,7 +343,7 @@ def busy(monkeypatch):
     """This kubestow is timed as a script that works for a while."""
     script = "i=0; while [ $i -lt 60000 ]; do i=$((i+1)); done"
     ours = Installed(("sh", "-c", script), __version__)
-    monkeypatch.setattr("kubestow.solver.regress.timing.this_kubestow", lambda version: ours)
+    monkeypatch.setattr("kubestow.studies.regress.timing.this_kubestow", lambda version: ours)
 
 
 def test_a_version_that_takes_far_more_than_another_one_does_not_pass(suite, tmp_path, busy):

@@ -21,8 +21,8 @@ from kubestow.models.study import Study
 from kubestow.reports.study import CSV_COLUMNS, conclusion
 from kubestow.solver.api import solve_both
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.study import _solve as solve_instance  # what engines run
-from kubestow.solver.study import study
+from kubestow.studies.batch import _solve as solve_instance  # what engines run
+from kubestow.studies.batch import study
 
 NAMES = ["guard-service", "min-domains-upgrade", "zone-spread-dead-end"]
 
@@ -106,8 +106,8 @@ def test_a_worker_has_the_solver_before_the_time_of_an_instance_begins(rounds, m
         came.append("solved")
         raise KubestowError("enough is known")
 
-    monkeypatch.setattr("kubestow.solver.study.load_solver", lambda: came.append("loaded"))
-    monkeypatch.setattr("kubestow.solver.study.solve_both", solve_both)
+    monkeypatch.setattr("kubestow.studies.batch.load_solver", lambda: came.append("loaded"))
+    monkeypatch.setattr("kubestow.studies.batch.solve_both", solve_both)
     solve_instance(SolveOptions(workers=1), rounds[0], lambda news: None)
     assert came == ["loaded", "solved"]
 
@@ -127,7 +127,7 @@ def test_an_interrupted_study_says_so(rounds, monkeypatch):
     result = study(rounds, SolveOptions(workers=1), interrupt)
     assert result.interrupted
     assert [row.instance for row in result.instances] == ["round-1"]
-    monkeypatch.setattr("kubestow.solver.study.study", lambda *_: result)
+    monkeypatch.setattr("kubestow.studies.batch.study", lambda *_: result)
     answer = CliRunner().invoke(main, ["study", *NAMES, "-o", "json"])
     assert answer.exit_code == 130
     assert json.loads(answer.stdout)["interrupted"] is True
@@ -178,7 +178,7 @@ def test_an_instance_that_is_refused_or_meets_a_bug_has_a_row(rounds, monkeypatc
             raise ZeroDivisionError("by zero")
         return real(snapshot, options)
 
-    monkeypatch.setattr("kubestow.solver.study.solve_both", solve)
+    monkeypatch.setattr("kubestow.studies.batch.solve_both", solve)
     result = study(rounds, SolveOptions(workers=1))
     assert [(row.status, row.error) for row in result.instances] == [
         ("ERROR", "round-1: is not solved"),

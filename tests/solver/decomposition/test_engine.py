@@ -21,7 +21,7 @@ from kubestow.solver.decomposition.engine import Here, Processes, engine_for
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.study import study
+from kubestow.studies.batch import study
 
 ONE_PART = round_of(node("a", cpu="1"), pod("p").req(cpu="1"))
 

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from kubestow.models.errors import KubestowError
-from kubestow.solver.regress.timing import Installed, in_turns, other_kubestow
+from kubestow.studies.regress.timing import Installed, in_turns, other_kubestow
 
 BUSY = "i=0; while [ $i -lt 60000 ]; do i=$((i+1)); done"
 

@@ -10,14 +10,14 @@ from ..models.errors import KubestowError, is_interrupt
 from ..models.snapshot import Snapshot
 from ..models.study import StudiedInstance, StudiedTier, Study
 from ..planners.comparison.compare import compared
-from .api import load_solver, solve_both
-from .decomposition.base import Lost
-from .decomposition.engine import engine_for
+from ..solver.api import load_solver, solve_both
+from ..solver.decomposition.base import Lost
+from ..solver.decomposition.engine import engine_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-    from .options import SolveOptions
+    from ..solver.options import SolveOptions
 
 
 def study(

@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 
 from kubestow.models.plan import Tier
 from kubestow.models.suite import KnownTier
-from kubestow.solver.regress.judge import judged, limits_of
-from kubestow.solver.regress.update import best_of, first_known
+from kubestow.studies.regress.judge import judged, limits_of
+from kubestow.studies.regress.update import best_of, first_known
 
 NAMES = (("scheduled", "max"), ("violations", "min"), ("fallback", "min"))
 

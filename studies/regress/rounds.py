@@ -9,7 +9,7 @@ from ...models.plan import Tier
 from ...models.regress import JudgedInstance
 from ...models.study import ERROR
 from ...models.suite import KnownInstance
-from ..study import study
+from ..batch import study
 from .judge import judged, limits_of
 from .update import best_of, first_known
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ...models.study import StudiedInstance
     from ...models.suite import KnownTier, SuiteRound
-    from ..options import SolveOptions
+    from ...solver.options import SolveOptions
 
 Vectors = dict[Literal["greedy", "optimal"], tuple[Tier, ...]]
 Tiers = dict[str, tuple["KnownTier", ...]]
