@@ -6,16 +6,16 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..models.admission import PriorityClasses, admit
-from ..models.budgets import Scales, fill_status
-from ..models.defaulting import default_pod
 from ..models.errors import InputError
+from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.budgets import Scales, fill_status
+from ..models.kubernetes.defaulting import default_pod
 from ..models.validation import check, check_new, title
 from .builders.rounds import FIELDS
 
 if TYPE_CHECKING:
-    from ..models.meta import KubeObject
-    from ..models.pod import Pod
+    from ..models.kubernetes.meta import KubeObject
+    from ..models.kubernetes.pod import Pod
     from ..models.snapshot import Snapshot
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ..models.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ..models.snapshot import Snapshot
 from .arguments import text, whole
 from .frames import Frame, frame
@@ -102,7 +102,7 @@ def load(
     """
     from ..instances import catalogue
     from ..instances.manifests import load_snapshot
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
     version = _release(kube_version)
@@ -138,7 +138,7 @@ def live(
         Where kubectl does not reach it, or may not list what is needed.
     """
     from ..instances.live.cluster import Target, live_snapshot
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
     version = _release(kube_version)

@@ -116,7 +116,7 @@ def fit(
         Whether pods that wait are left out.
     """
     from ..instances.template import load_template, template_of
-    from ..models.admission import PriorityClasses
+    from ..models.kubernetes.admission import PriorityClasses
     from ..models.template import Template
     from ..planners.capacity.fit import FitOptions
     from ..planners.capacity.fit import fit as fit_copies
@@ -148,7 +148,7 @@ def simulate(
     """
     from ..instances import catalogue, scenarios
     from ..instances.scenario_loader import load_scenario
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..planners.comparison.simulate import OptimalScheduler
     from ..simulation.engine import Simulation
     from ..simulation.greedy import GreedyScheduler

@@ -12,7 +12,7 @@ from unittest import mock
 
 from kubestow.instances.generated import deployments, packing
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation

@@ -10,7 +10,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.openb import load_openb
 from kubestow.instances.openb_options import OpenbOptions
 from kubestow.instances.racks import racks
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import WORDS, load_solver, solve
 from kubestow.solver.options import SolveOptions

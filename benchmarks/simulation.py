@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.scenario import SECOND, Arrivals, Cordon, Kind, Scenario, TimedEvent
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation

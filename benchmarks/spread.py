@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Any
 
-from kubestow.models.node import ZONE, Node
-from kubestow.models.pod import Pod, TopologySpreadConstraint
-from kubestow.models.selectors import LabelSelector
+from kubestow.models.kubernetes.label_selectors import LabelSelector
+from kubestow.models.kubernetes.node import ZONE, Node
+from kubestow.models.kubernetes.pod import Pod, TopologySpreadConstraint
 from kubestow.models.snapshot import Snapshot
 
 from .contest import HOW_TO_READ, columns, contest, present, raw

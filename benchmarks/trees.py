@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.trees import tree
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.solver.api import SolveOptions, load_solver, solve_both
 
 from .registry import BenchSpec, Column, Row, register

@@ -28,7 +28,7 @@ from .printing import Printing, pod_names, printing
 from .voice import progress_told, tell_solved
 
 if TYPE_CHECKING:
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
 
 
 @click.command(

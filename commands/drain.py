@@ -25,7 +25,7 @@ from .printing import Printing, parse_labels, pod_names, printing
 from .voice import progress_told
 
 if TYPE_CHECKING:
-    from ..models.selectors import CompiledSelector
+    from ..models.kubernetes.label_selectors import CompiledSelector
 
 
 @click.command(

@@ -24,7 +24,7 @@ _SHORTEST, _LONGEST = 1.0, 8760 * 3600.0
 
 
 def _parse_interval(ctx: click.Context, param: click.Parameter, value: str) -> float:
-    from ..models.base import parse_duration
+    from ..models.kubernetes.base import parse_duration
 
     try:
         seconds = parse_duration(value)

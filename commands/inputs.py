@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
     from ..models.eviction_limits import EvictionLimits, PodSelector
-    from ..models.features import FeatureGates
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.features import FeatureGates
+    from ..models.kubernetes.kube_version import KubeVersion
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
 
@@ -67,7 +67,7 @@ def complete_kube_version(
     """Offer the releases that are known; `--against` takes another one than `--kube-version`."""
     from click.shell_completion import CompletionItem
 
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
 
     taken = None if param.name == "kube_version" else ctx.params.get("kube_version")
     known = [version.value for version in KubeVersion if version != taken]
@@ -101,7 +101,7 @@ def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> 
 
 def parse_kube_version(ctx: click.Context, param: click.Parameter, value: str | None) -> KubeVersion | None:
     """Read a release as ``--kube-version`` and ``--against`` name it."""
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
 
     return None if value is None else KubeVersion.parse(value, option=param.opts[0])
 
@@ -258,7 +258,7 @@ def snapshots(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[
 
     from ..instances import catalogue
     from ..instances.manifests import load_snapshot
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
 
     gates = FeatureGates.parse(choices["feature_gates"])
     names = instance_names(arguments, choices)

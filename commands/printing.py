@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
     from rich.console import RenderableType
 
-    from ..models.node import Node
-    from ..models.pod import Pod
-    from ..models.selectors import CompiledSelector
+    from ..models.kubernetes.label_selectors import CompiledSelector
+    from ..models.kubernetes.node import Node
+    from ..models.kubernetes.pod import Pod
     from ..models.snapshot import Snapshot
     from ..reports.view import View
 

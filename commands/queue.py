@@ -13,7 +13,7 @@ from .printing import Printing, pod_names, printing
 from .voice import note
 
 if TYPE_CHECKING:
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
 
 _GATES: Final = click.option(
     "--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the scheduler has."
@@ -43,7 +43,7 @@ def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_v
     from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
     from ..framework.hints.verdicts import judge
     from ..instances.recordings import read_cases
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..reports.hints import hints_report
 
     gates = FeatureGates.parse(feature_gates)
@@ -86,7 +86,7 @@ def queue(script: str, printing: Printing, feature_gates: str, kube_version: Kub
     from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
     from ..framework.queue.replay import replay
     from ..instances.recordings import read_timelines
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..reports.queue import left_in_queue, queue_report
 
     gates = FeatureGates.parse(feature_gates)

@@ -15,7 +15,7 @@ from .printing import Printing, printing
 from .suites import complete_suite, judged_suite, known_after, load_rounds, solved_suite, write
 
 if TYPE_CHECKING:
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
     from ..models.regress import Regression
 
 
@@ -99,7 +99,7 @@ def init(
     from ..instances.suites.create import new_suite
     from ..instances.suites.file import read_suite
     from ..models.errors import KubestowError
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..reports.suite_file import known_text, suite_text
 
     effort_of(choices)  # refuses what is no effort before anything is read

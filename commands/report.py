@@ -214,7 +214,7 @@ def _solved(
 
 def _of_release(snapshot: Snapshot, version: str) -> Cluster:
     from ..framework.build import build_cluster
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
 
     return build_cluster(replace(snapshot, kube_version=KubeVersion.parse(version)))
 

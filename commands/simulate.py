@@ -22,7 +22,7 @@ from .voice import is_quiet
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-    from ..models.kube_version import KubeVersion
+    from ..models.kubernetes.kube_version import KubeVersion
     from ..models.scenario import Scenario
     from ..reports.output_file import OutputFile
     from ..simulation.engine import Simulation
@@ -90,7 +90,7 @@ def simulate(
     """
     from ..instances import catalogue, scenarios
     from ..instances.scenario_loader import load_scenario
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..reports.output_file import output_file
     from ..reports.simulation import simulation_report
     from ..simulation.prometheus import prometheus

@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from ..models.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..models.errors import InputError
-from ..models.meta import KubeObject
+from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
+from ..models.kubernetes.meta import KubeObject
 from ..models.snapshot import Snapshot
 from ..models.validation import title
 

@@ -13,15 +13,15 @@ from dataclasses import dataclass
 from itertools import chain, count, islice
 from uuid import NAMESPACE_URL, uuid5
 
-from ..models.annotations import COMPLETION_INDEX, REVISION
-from ..models.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
-from ..models.defaulting import default_pod
 from ..models.errors import InputError
-from ..models.meta import KubeObject, ObjectMeta, OwnerReference
-from ..models.pod import Pod, PodSpec, PodStatus, PodTemplateSpec
-from ..models.selectors import LabelSelector, int64
-from ..models.storage import PersistentVolumeClaim
-from ..models.volumes import PersistentVolumeClaimVolumeSource, Volume
+from ..models.kubernetes.annotations import COMPLETION_INDEX, REVISION
+from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
+from ..models.kubernetes.defaulting import default_pod
+from ..models.kubernetes.label_selectors import LabelSelector, int64
+from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
+from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, PodTemplateSpec
+from ..models.kubernetes.storage import PersistentVolumeClaim
+from ..models.kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
 from .crowds import MOST_PODS
 from .objects import Objects
 

@@ -9,10 +9,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from ..models.admission import PriorityClasses, admit
-from ..models.budgets import Scales, fill_status
-from ..models.config import KubeSchedulerConfiguration
-from ..models.controllers import (
+from ..models.errors import InputError
+from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.budgets import Scales, fill_status
+from ..models.kubernetes.config import KubeSchedulerConfiguration
+from ..models.kubernetes.controllers import (
     DaemonSet,
     Deployment,
     Job,
@@ -22,24 +23,20 @@ from ..models.controllers import (
     Service,
     StatefulSet,
 )
-from ..models.errors import InputError
-from ..models.features import FeatureGates
-from ..models.memory import no_collection
-from ..models.node import Node
-from ..models.pod import Pod
-from ..models.policy import PodDisruptionBudget
-from ..models.progress import Watch, unwatched
-from ..models.resource_api import (
+from ..models.kubernetes.features import FeatureGates
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.policy import PodDisruptionBudget
+from ..models.kubernetes.resource_api import (
     DeviceClass,
     DeviceTaintRule,
     ResourceClaim,
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from ..models.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from ..models.snapshot import Snapshot
-from ..models.snapshot_info import SnapshotInfo
-from ..models.storage import (
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
+from ..models.kubernetes.snapshot_info import SnapshotInfo
+from ..models.kubernetes.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,
@@ -48,6 +45,9 @@ from ..models.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from ..models.memory import no_collection
+from ..models.progress import Watch, unwatched
+from ..models.snapshot import Snapshot
 from .documents import read_documents
 from .expand import expand_controllers
 from .files import read_files

@@ -10,11 +10,11 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from ..models.affinity import PodAffinityTerm
-from ..models.pod import Pod
-from ..models.resource_api import ResourceClaimSpec
+from ..models.kubernetes.affinity import PodAffinityTerm
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.resource_api import ResourceClaimSpec
+from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.snapshot import Snapshot
-from ..models.storage import PersistentVolumeClaim
 from .dump import resource
 
 _NOT_FOUND: Final = "each counts as one that does not exist"

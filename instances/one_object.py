@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..models.defaulting import default_pod
-from ..models.kinds import find_kind
-from ..models.pod import Pod
+from ..models.kubernetes.defaulting import default_pod
+from ..models.kubernetes.kinds import find_kind
+from ..models.kubernetes.pod import Pod
 from ..models.validation import check, check_new, read
 
 if TYPE_CHECKING:
-    from ..models.config import KubeSchedulerConfiguration
-    from ..models.meta import KubeObject
+    from ..models.kubernetes.config import KubeSchedulerConfiguration
+    from ..models.kubernetes.meta import KubeObject
     from .scenario_reader import Section
 
 

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from ..models.errors import InputError
-from ..models.features import FeatureGates
+from ..models.kubernetes.features import FeatureGates
 from ..models.progress import Watch, unwatched
 from ..models.snapshot import Snapshot
 from .device_objects import device_claim, device_class, resource_slice

@@ -3,10 +3,10 @@
 from pathlib import Path
 from typing import Any
 
+from ..models.kubernetes.quantity import SpelledFloat
+from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.memory import no_collection
 from ..models.progress import Watch, unwatched
-from ..models.quantity import SpelledFloat
-from ..models.snapshot_info import SnapshotInfo
 from .clock import EPOCH
 from .documents import read_documents
 from .files import read_files

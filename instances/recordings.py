@@ -5,12 +5,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, get_args
 
-from ..models.base import parse_timestamp
-from ..models.config import KubeSchedulerConfiguration
 from ..models.errors import InputError
-from ..models.kinds import find_kind
-from ..models.meta import KubeObject
-from ..models.pod import Pod
+from ..models.kubernetes.base import parse_timestamp
+from ..models.kubernetes.config import KubeSchedulerConfiguration
+from ..models.kubernetes.kinds import find_kind
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
 from ..models.recordings import HintCase, Operation, Step, Timeline
 from ..models.validation import read
 from .clock import DEFAULT_START, EPOCH, Clock

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.node import ZONE
+from ..models.kubernetes.node import ZONE
 from .crowds import MOST_PODS
 from .files import read_files
 from .manifests import parse_snapshot
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from datetime import datetime
     from pathlib import Path
 
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
     from .scenario_reader import Section
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..models.kinds import KINDS
-from ..models.meta import KubeObject
-from ..models.node import ZONE
-from ..models.pod import Pod
+from ..models.kubernetes.kinds import KINDS
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import ZONE
+from ..models.kubernetes.pod import Pod
 from ..models.scenario import (
     SECOND,
     Action,

@@ -6,10 +6,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.base import parse_timestamp
-from ..models.config import KubeSchedulerConfiguration
 from ..models.errors import KubestowError
-from ..models.features import FeatureGates
+from ..models.kubernetes.base import parse_timestamp
+from ..models.kubernetes.config import KubeSchedulerConfiguration
+from ..models.kubernetes.features import FeatureGates
 from ..models.scenario import SECOND, Pace, Scenario
 from ..models.validation import check, read
 from .clock import DEFAULT_START, EPOCH

@@ -4,8 +4,8 @@ from collections.abc import Callable, Mapping, Sequence
 from math import isfinite
 from typing import Any, Final, TypeVar
 
-from ..models.base import parse_duration
 from ..models.errors import InputError
+from ..models.kubernetes.base import parse_duration
 from ..models.scenario import SECOND
 
 T = TypeVar("T")

@@ -9,10 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ..models.annotations import RUNS_FOR
 from ..models.errors import InputError
-from ..models.meta import KubeObject
-from ..models.pod import Pod
+from ..models.kubernetes.annotations import RUNS_FOR
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
 from ..models.scenario import SECOND, Delete, Put, TimedEvent
 from ..models.validation import title
 from .crowds import MOST_PODS, pods_of

@@ -19,9 +19,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 from ..models.errors import InputError
-from ..models.kinds import find_kind
-from ..models.meta import KubeObject
-from ..models.pod import Pod
+from ..models.kubernetes.kinds import find_kind
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
 from ..models.scenario import SECOND
 from .packed_stream import PackedStream
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..models.admission import PriorityClasses, admit
 from ..models.errors import InputError, KubestowError
-from ..models.pod import Pod
-from ..models.scheduling import PodGroup
+from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.scheduling import PodGroup
 from ..models.template import Template
 from .documents import read_documents
 from .files import read_files

@@ -17,7 +17,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..models.errors import InputError
-from ..models.pod import Pod
+from ..models.kubernetes.pod import Pod
 from ..models.scenario import SECOND
 from .sktrace import TraceReader, opened
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
     from .packed_stream import Readable
     from .scenario_cluster import ClusterSource

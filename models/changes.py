@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from .node import ZONE
+from .kubernetes.node import ZONE
 from .snapshot import Snapshot
 
 LIKE: Final = "like:"

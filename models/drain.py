@@ -30,7 +30,7 @@ class Shortage(PlanModel):
         Its name; `pods` counts places for pods, those that a node has for pods of one kind by its other
         resources among them.
     asked, free : int
-        In the units of `kubestow.models.requests`: cpu in thousandths, memory in bytes.
+        In the units of `kubestow.models.kubernetes.requests`: cpu in thousandths, memory in bytes.
     nodes : tuple of str
         Those that take the pods, whatever stands there.
     """

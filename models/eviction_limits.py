@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from .errors import KubestowError
+from .kubernetes.label_selectors import CompiledSelector
 from .plan import Limits, Plan
 from .selector_text import parse_selector
-from .selectors import CompiledSelector
 from .validation.creation.names import label_name
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from .budgets import Scales, fill_status
-from .pod import Pod
-from .policy import PodDisruptionBudget, PodDisruptionBudgetStatus
+from .kubernetes.budgets import Scales, fill_status
+from .kubernetes.pod import Pod
+from .kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from .snapshot import Snapshot
 
 

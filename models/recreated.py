@@ -13,12 +13,12 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 from uuid import NAMESPACE_URL, uuid5
 
-from .annotations import BIND_COMPLETED, SELECTED_NODE
-from .meta import ObjectMeta, OwnerReference
-from .pod import Pod, PodResourceClaimStatus, PodStatus
+from .kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from .kubernetes.meta import ObjectMeta, OwnerReference
+from .kubernetes.pod import Pod, PodResourceClaimStatus, PodStatus
+from .kubernetes.resource_api import ResourceClaim
+from .kubernetes.storage import PersistentVolumeClaim
 from .remade import made_again
-from .resource_api import ResourceClaim
-from .storage import PersistentVolumeClaim
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

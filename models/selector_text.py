@@ -7,7 +7,14 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from .selectors import CompiledSelector, NodeOperator, Requirement, compile_requirements, int64, requirement
+from .kubernetes.label_selectors import (
+    CompiledSelector,
+    NodeOperator,
+    Requirement,
+    compile_requirements,
+    int64,
+    requirement,
+)
 from .validation.creation.names import label_value, qualified_name
 
 _TOKEN: Final = re.compile(r"[ \t\r\n]*(==|!=|[=!(),<>]|[^ \t\r\n=!(),<>]+)")

@@ -10,8 +10,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from .config import KubeSchedulerConfiguration
-from .controllers import (
+from .eviction_limits import EvictionLimits
+from .kubernetes.config import KubeSchedulerConfiguration
+from .kubernetes.controllers import (
     DaemonSet,
     Deployment,
     Job,
@@ -21,15 +22,20 @@ from .controllers import (
     Service,
     StatefulSet,
 )
-from .eviction_limits import EvictionLimits
-from .features import FeatureGates
-from .kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from .node import Node
-from .pod import Pod
-from .policy import PodDisruptionBudget
-from .resource_api import DeviceClass, DeviceTaintRule, ResourceClaim, ResourceClaimTemplate, ResourceSlice
-from .scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from .storage import (
+from .kubernetes.features import FeatureGates
+from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from .kubernetes.node import Node
+from .kubernetes.pod import Pod
+from .kubernetes.policy import PodDisruptionBudget
+from .kubernetes.resource_api import (
+    DeviceClass,
+    DeviceTaintRule,
+    ResourceClaim,
+    ResourceClaimTemplate,
+    ResourceSlice,
+)
+from .kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
+from .kubernetes.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,

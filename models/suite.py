@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .kube_version import KubeVersion
+    from .kubernetes.kube_version import KubeVersion
     from .plan import Sense
     from .snapshot import Snapshot
 

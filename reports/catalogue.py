@@ -6,7 +6,7 @@ from typing import Any
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..models.kube_version import DEFAULT_KUBE_VERSION
+from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 from .layout import section
 
 

@@ -6,7 +6,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..framework.hints.verdicts import EventVerdict, Verdict
-from ..models.meta import KubeObject
+from ..models.kubernetes.meta import KubeObject
 from ..models.recordings import HintCase
 from .layout import section
 from .section import Kind

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import fields
 from typing import Final
 
-from ..models.meta import KubeObject
+from ..models.kubernetes.meta import KubeObject
 from ..models.plan import Plan
 from ..models.snapshot import Snapshot
 from ..solver.options import Progress

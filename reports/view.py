@@ -11,10 +11,10 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from ..framework.index.missing import condition, readable
-from ..models.node import ZONE, Node
-from ..models.pod import Pod
-from ..models.requests import pod_requests, running_pod_requests
-from ..models.selectors import CompiledSelector
+from ..models.kubernetes.label_selectors import CompiledSelector
+from ..models.kubernetes.node import ZONE, Node
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.requests import pod_requests, running_pod_requests
 from .words import listed
 
 _ABOUT: Final = ("priority", "class", "requests")

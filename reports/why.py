@@ -9,7 +9,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..framework.index.missing import readable
-from ..models.quantity import parse_quantity
+from ..models.kubernetes.quantity import parse_quantity
 from .layout import section
 from .words import count, listed
 

@@ -7,12 +7,12 @@ from typing import Any, Final, TypeVar
 
 from ..framework.events.objects import ObjectStore
 from ..framework.index.group_names import group_name
-from ..models.admission import PriorityClasses, admit
-from ..models.base import KubeModel
 from ..models.errors import InputError
-from ..models.features import FeatureGates
-from ..models.pod import Pod
-from ..models.scheduling import CompositePodGroup, PodGroup, PriorityClass
+from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.base import KubeModel
+from ..models.kubernetes.features import FeatureGates
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 
 M = TypeVar("M", bound=KubeModel)
 

@@ -4,7 +4,7 @@ import random
 from bisect import bisect
 from itertools import accumulate
 
-from ..models.annotations import RUNS_FOR
+from ..models.kubernetes.annotations import RUNS_FOR
 from ..models.scenario import Arrivals
 from .world import World
 

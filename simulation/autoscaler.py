@@ -16,10 +16,10 @@ from functools import partial
 import numpy as np
 
 from ..models.daemons import is_daemon
-from ..models.meta import Condition
-from ..models.node import Node
-from ..models.pod import Pod
-from ..models.requests import pod_requests
+from ..models.kubernetes.meta import Condition
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.requests import pod_requests
 from ..models.scenario import Autoscaler as Settings
 from ..models.scenario import NodeGroup
 from .agenda import EARLY

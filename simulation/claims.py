@@ -7,9 +7,9 @@ from collections.abc import Mapping
 
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
-from ..models.meta import KubeObject, ObjectMeta, OwnerReference
-from ..models.pod import Pod, PodResourceClaimStatus
-from ..models.resource_api import (
+from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
+from ..models.kubernetes.pod import Pod, PodResourceClaimStatus
+from ..models.kubernetes.resource_api import (
     AllocationResult,
     ResourceClaim,
     ResourceClaimConsumerReference,

@@ -10,10 +10,10 @@ from collections import Counter
 from hashlib import sha256
 from typing import Any
 
-from ..models.annotations import COMPLETION_INDEX
-from ..models.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
-from ..models.meta import KubeObject
-from ..models.pod import Pod, PodSchedulingGroup, PodTemplateSpec
+from ..models.kubernetes.annotations import COMPLETION_INDEX
+from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
 from ..models.surplus import ordinal_of, who_goes_first
 from .agenda import LATE
 from .disruptions import Disruptions

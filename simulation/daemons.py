@@ -14,16 +14,16 @@ from typing import Final
 
 from ..framework.index.taints import first_untolerated
 from ..framework.queue.node_check import selects
-from ..models.affinity import Affinity, NodeAffinity
-from ..models.controllers import DaemonSet
 from ..models.daemons import node_meant
-from ..models.defaulting import default_pod
-from ..models.features import FeatureGates
-from ..models.meta import KubeObject
-from ..models.node import Node
-from ..models.pod import Pod, PodSpec, PodStatus, Toleration, TolerationEffect
+from ..models.kubernetes.affinity import Affinity, NodeAffinity
+from ..models.kubernetes.controllers import DaemonSet
+from ..models.kubernetes.defaulting import default_pod
+from ..models.kubernetes.features import FeatureGates
+from ..models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, Toleration, TolerationEffect
 from ..models.scenario import Put, Scenario
-from ..models.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from .agenda import LATE
 from .disruptions import Disruptions
 from .offspring import Key, Offspring, owned_by

@@ -9,11 +9,11 @@ from enum import IntEnum
 
 from ..framework.index.cluster import Cluster
 from ..framework.rules.budgets import budgets
-from ..models.budgets import DELETION_TIMEOUT, Scales, fill_status
-from ..models.controllers import Deployment, ReplicaSet, ReplicationController, StatefulSet
-from ..models.meta import Condition, KubeObject
-from ..models.pod import Pod
-from ..models.policy import PodDisruptionBudget
+from ..models.kubernetes.budgets import DELETION_TIMEOUT, Scales, fill_status
+from ..models.kubernetes.controllers import Deployment, ReplicaSet, ReplicationController, StatefulSet
+from ..models.kubernetes.meta import Condition, KubeObject
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.policy import PodDisruptionBudget
 from .live_cluster import LiveLedger
 from .world import World
 

@@ -15,8 +15,8 @@ from ..framework.events.changes import identity
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.state.state import NO_ALLOCATIONS
 from ..framework.vocabulary import names
-from ..models.meta import Condition
-from ..models.pod import Pod
+from ..models.kubernetes.meta import Condition
+from ..models.kubernetes.pod import Pod
 from .claims import ClaimController
 from .disruptions import Disruptions
 from .world import World

@@ -6,10 +6,10 @@ from typing import Protocol
 
 from ..framework.queue.clock import SECOND
 from ..framework.queue.periodic import do, next_work
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod
 from ..models.memory import no_collection
-from ..models.meta import KubeObject
-from ..models.node import Node
-from ..models.pod import Pod
 from ..models.scenario import Action, Arrivals, Cordon, Delete, Drain, Put, Scale, Scenario, Stock, Zone
 from .agenda import USUAL
 from .arrivals import start_arrivals
@@ -158,7 +158,7 @@ class Simulation:
         self.world.put(item)
 
     def _delete(self, kind: str, key: str) -> None:
-        from ..models.kinds import KINDS
+        from ..models.kubernetes.kinds import KINDS
 
         model = KINDS[kind]
         found = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None

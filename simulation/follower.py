@@ -23,11 +23,11 @@ from ..framework.index.podinfo import EARLIEST, PodInfo, terminates_by_preemptio
 from ..framework.state.state import NO_ALLOCATIONS
 from ..framework.vocabulary.profile import Profile, profiles_of
 from ..framework.vocabulary.releases import RELEASES
-from ..models.meta import KubeObject
-from ..models.node import Node
-from ..models.pod import Pod
-from ..models.policy import PodDisruptionBudget
-from ..models.scheduling import CompositePodGroup, PodGroup
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.policy import PodDisruptionBudget
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.snapshot import Snapshot
 from .live_cluster import LiveCluster, LiveState
 from .seats import Seat, Seats, ShapeSeats
@@ -376,7 +376,7 @@ class Follower:
         self._dirty_pods = {}
 
     def _knows(self, claim: str) -> bool:
-        from ..models.resource_api import ResourceClaim
+        from ..models.kubernetes.resource_api import ResourceClaim
 
         return self._objects.get(ResourceClaim, claim) is not None
 

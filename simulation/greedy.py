@@ -13,7 +13,7 @@ from .live_cluster import LiveCluster, LiveState
 if TYPE_CHECKING:
     from collections.abc import Hashable
 
-    from ..models.pod import Pod
+    from ..models.kubernetes.pod import Pod
 
 
 class GreedyScheduler:

@@ -7,8 +7,8 @@ from collections.abc import Collection
 from typing import Final
 
 from ..framework.index.group_names import GroupName, UnitName, parent_of
-from ..models.meta import Condition
-from ..models.scheduling import CompositePodGroup, PodGroup
+from ..models.kubernetes.meta import Condition
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from .world import World, with_condition
 
 _OF_TREES: Final = "CompositePodGroupInitiallyScheduled"

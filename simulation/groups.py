@@ -25,9 +25,9 @@ from ..framework.queue.queued_pod import QueuedPod
 from ..framework.rules.supported import require_supported
 from ..framework.workload.cycle import schedule_group
 from ..framework.workload.units import group_in_cycle, opening
-from ..models.meta import Condition, KubeObject
-from ..models.pod import Pod, PodSchedulingGate
-from ..models.policy import PodDisruptionBudget
+from ..models.kubernetes.meta import Condition, KubeObject
+from ..models.kubernetes.pod import Pod, PodSchedulingGate
+from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.snapshot import Snapshot
 from .effects import Effects
 from .group_conditions import tell_unit

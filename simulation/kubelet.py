@@ -3,10 +3,10 @@
 from typing import Final
 
 from ..framework.events.changes import identity
-from ..models.annotations import RUNS_FOR
-from ..models.meta import Condition, KubeObject
-from ..models.node import Node, Taint
-from ..models.pod import Pod, Toleration
+from ..models.kubernetes.annotations import RUNS_FOR
+from ..models.kubernetes.meta import Condition, KubeObject
+from ..models.kubernetes.node import Node, Taint
+from ..models.kubernetes.pod import Pod, Toleration
 from .agenda import EARLY, USUAL
 from .disruptions import Disruptions
 from .listeners import Whereabouts

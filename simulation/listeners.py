@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
 
-from ..models.meta import KubeObject
-from ..models.pod import Pod
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
 
 Listener = Callable[[KubeObject | None, KubeObject | None], None]
 """Takes the version before a change and the one after it."""

@@ -22,10 +22,10 @@ from ..framework.state.nominations import Nominations
 from ..framework.state.state import State
 from ..framework.vocabulary import names
 from ..framework.vocabulary.arrays import Ints
-from ..models.base import KubeModel
-from ..models.config import PodTopologySpreadArgs
-from ..models.node import Node, Taint
-from ..models.requests import in_units
+from ..models.kubernetes.base import KubeModel
+from ..models.kubernetes.config import PodTopologySpreadArgs
+from ..models.kubernetes.node import Node, Taint
+from ..models.kubernetes.requests import in_units
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -11,9 +11,9 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..models.defaulting import default_pod
-from ..models.meta import KubeObject, ObjectMeta, OwnerReference
-from ..models.pod import Pod, PodStatus, PodTemplateSpec
+from ..models.kubernetes.defaulting import default_pod
+from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
+from ..models.kubernetes.pod import Pod, PodStatus, PodTemplateSpec
 from .world import World
 
 Key = tuple[str, str]

@@ -10,9 +10,9 @@ Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """
 
 from ..framework.vocabulary.releases import RELEASES
-from ..models.controllers import Job
-from ..models.meta import KubeObject
-from ..models.scheduling import (
+from ..models.kubernetes.controllers import Job
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.scheduling import (
     CompositePodGroup,
     CompositePodGroupSpec,
     CompositePodGroupTemplate,

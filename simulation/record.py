@@ -4,9 +4,9 @@ from typing import TYPE_CHECKING, Any
 
 from ..framework.events.changes import identity
 from ..framework.queue.clock import SECOND, VirtualClock
-from ..models.meta import KubeObject
-from ..models.node import Node
-from ..models.pod import Pod
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod
 from .metrics import Metrics
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
 
-    from ..models.pod import Pod
+    from ..models.kubernetes.pod import Pod
 
 _FEWEST: Final = 16
 

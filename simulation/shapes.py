@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ..framework.vocabulary.profile import Profile
-    from ..models.config import PodTopologySpreadArgs
-    from ..models.features import FeatureGates
-    from ..models.pod import Pod, PodSpec
+    from ..models.kubernetes.config import PodTopologySpreadArgs
+    from ..models.kubernetes.features import FeatureGates
+    from ..models.kubernetes.pod import Pod, PodSpec
 
 _NOTHING: Final[frozenset[str]] = frozenset()
 _MOST_SPECS: Final = 4096

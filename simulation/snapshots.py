@@ -6,8 +6,8 @@ from datetime import datetime
 from typing import Any, Final
 
 from ..framework.events.objects import ObjectStore
-from ..models.kinds import KINDS
-from ..models.meta import KubeObject
+from ..models.kubernetes.kinds import KINDS
+from ..models.kubernetes.meta import KubeObject
 from ..models.snapshot import Snapshot
 
 FIELDS: Final[dict[str, str]] = {

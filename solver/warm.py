@@ -34,8 +34,8 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..framework.index.podinfo import PodInfo
     from ..framework.state.moves import Move
+    from ..models.kubernetes.pod import Pod
     from ..models.plan import Tier
-    from ..models.pod import Pod
     from .plans.outcome import SolvedRound
 
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ..instances.openb_options import OpenbOptions
     from ..instances.scenario_cluster import ClusterSource
-    from ..models.features import FeatureGates
+    from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
 
 

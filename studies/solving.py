@@ -12,7 +12,7 @@ from ..instances.what_if.file import load_changes, load_profile
 from ..models.changes import ChangeSet, UseProfile
 from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
-from ..models.features import FeatureGates
+from ..models.kubernetes.features import FeatureGates
 from ..models.study_row import StudyRow
 from ..planners.comparison.what_if import settled
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round

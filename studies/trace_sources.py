@@ -12,8 +12,8 @@ from ..instances.openb_options import OpenbOptions
 from ..instances.scenario_cluster import ClusterSource, read_cluster
 from ..instances.scenario_reader import Section
 from ..instances.trace_rounds import scan
-from ..models.base import parse_duration
 from ..models.errors import KubestowError
+from ..models.kubernetes.base import parse_duration
 from ..models.scenario import SECOND
 from .origins import Instance, OfTrace, Openb, beside, digest_of, there, trace_digest
 

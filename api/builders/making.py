@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeVar
 
-from ...models.meta import KubeObject
+from ...models.kubernetes.meta import KubeObject
 from ...models.validation import read
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from ...models.node import Node
+from ...models.kubernetes.node import Node
 from .making import made
 from .values import KEYS, Document, key
 

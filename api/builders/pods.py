@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..arguments import whole
 from .making import made
 from .placement import PlacedDraft, own_selectors

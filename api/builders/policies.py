@@ -7,10 +7,10 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...models.controllers import Namespace
 from ...models.errors import KubestowError
-from ...models.policy import PodDisruptionBudget
-from ...models.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
+from ...models.kubernetes.controllers import Namespace
+from ...models.kubernetes.policy import PodDisruptionBudget
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
 from .making import made
 from .values import Document, ago, selector
 

@@ -11,24 +11,23 @@ from typing import TYPE_CHECKING, Any, Final
 import yaml
 from pydantic import BaseModel
 
-from ...models.config import KubeSchedulerConfiguration
-from ...models.controllers import Namespace
 from ...models.errors import KubestowError
-from ...models.features import FeatureGates
-from ...models.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.policy import PodDisruptionBudget
-from ...models.resource_api import (
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.controllers import Namespace
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.policy import PodDisruptionBudget
+from ...models.kubernetes.resource_api import (
     DeviceClass,
     DeviceTaintRule,
     ResourceClaim,
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from ...models.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from ...models.snapshot import Snapshot
-from ...models.storage import (
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
+from ...models.kubernetes.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,
@@ -37,6 +36,7 @@ from ...models.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from ...models.snapshot import Snapshot
 from ...models.validation import read
 from .nodes import NodeBuilder
 from .pods import PodBuilder

@@ -29,7 +29,7 @@ from .node_filter import NodeFilter
 from .whole_groups import nodes_with_whole_groups, units_of
 
 if TYPE_CHECKING:
-    from ...models.config import DefaultPreemptionArgs
+    from ...models.kubernetes.config import DefaultPreemptionArgs
     from ..index.cluster import Cluster
     from ..state.state import State
     from .runtime import Framework

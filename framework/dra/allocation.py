@@ -10,9 +10,9 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from ...models import resource_api as api
-from ...models.quantity import format_quantity, parse_quantity
-from ...models.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from ...models.kubernetes.quantity import format_quantity, parse_quantity
 from .capacity import Amounts
 from .claims import Want
 from .devices import Device, DeviceId, qualified

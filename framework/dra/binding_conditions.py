@@ -11,7 +11,7 @@ Source: kube-scheduler 1.36.2 plugins/dynamicresources (isClaimReadyForBinding, 
 from datetime import datetime, timedelta
 from typing import Final
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 
 BINDING_TIMEOUT: Final = timedelta(seconds=600)
 """How long an allocation may wait for its conditions: the default of DynamicResources' `bindingTimeout`."""

@@ -12,7 +12,7 @@ Source: k8s.io/dynamic-resource-allocation/structured (consumable_capacity.go).
 from collections.abc import Mapping
 from fractions import Fraction
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 from .devices import qualified
 
 Amounts = dict[str, Fraction]

@@ -12,13 +12,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 from . import checker_sums as sums
 from .allocation import Allocation, Result
 from .checker_view import Reach, Served, ServedDevices, Want
 
 if TYPE_CHECKING:
-    from ...models.node import Node
+    from ...models.kubernetes.node import Node
     from ...models.snapshot import Snapshot
 
 _MOST_RESULTS = 32

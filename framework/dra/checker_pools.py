@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 
 if TYPE_CHECKING:
-    from ...models.node import Node
+    from ...models.kubernetes.node import Node
     from ..vocabulary.releases import Release
 
 Sees = Callable[["Node", api.ResourceSlice], bool]

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 
-from ...models import resource_api as api
-from ...models.quantity import format_quantity
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.quantity import format_quantity
 from .allocation import Allocation, Result
 from .checker_view import Id, Served, ServedDevices, Want
 

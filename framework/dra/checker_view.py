@@ -3,16 +3,16 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...models import resource_api as api
-from ...models.semver import parse_version
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.semver import parse_version
 from ..vocabulary.releases import RELEASES
 from .cel.program import EvaluationError, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .checker_pools import ServedPool, ServedPools
 
 if TYPE_CHECKING:
-    from ...models.node import Node
-    from ...models.selectors import NodeSelector
+    from ...models.kubernetes.label_selectors import NodeSelector
+    from ...models.kubernetes.node import Node
     from ...models.snapshot import Snapshot
 
 Id = tuple[str, str, str]

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Any, Final
 
-from ...models import resource_api as api
-from ...models.features import FeatureGates
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.features import FeatureGates
 from .capacity import Amounts, taken
 from .devices import Device
 from .selection import Refusal, Selection, Selections

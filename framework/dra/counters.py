@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from fractions import Fraction
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 
 
 class Counters:

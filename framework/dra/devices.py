@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Any, NamedTuple
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 from ..vocabulary.arrays import Bools
 from .counters import CounterScope
 

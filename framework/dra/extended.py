@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.pod import Pod
-from ...models.resource_api import DeviceClaim, DeviceClass, DeviceRequest, ExactDeviceRequest
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.resource_api import DeviceClaim, DeviceClass, DeviceRequest, ExactDeviceRequest
 from ..index.podinfo import EARLIEST
 from ..vocabulary.arrays import Bools
 

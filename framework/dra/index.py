@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models import resource_api as api
 from ...models.errors import InputError
-from ...models.meta import KubeObject
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.meta import KubeObject
 from ...models.validation.reading import respell
 from ..index.node_selection import selector_mask
 from ..vocabulary.arrays import Bools

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 from ..index.node_selection import selector_mask
 from ..vocabulary.arrays import Bools, Ints
 from .counters import Counters, CounterScope

@@ -7,10 +7,10 @@ Source: k8s.io/dynamic-resource-allocation/resourceclaim/claim.go; plugins/dynam
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ...models.annotations import EXTENDED_RESOURCE_CLAIM
-from ...models.pod import Pod, PodResourceClaim
-from ...models.resource_api import ResourceClaim
-from ...models.scheduling import PodGroup
+from ...models.kubernetes.annotations import EXTENDED_RESOURCE_CLAIM
+from ...models.kubernetes.pod import Pod, PodResourceClaim
+from ...models.kubernetes.resource_api import ResourceClaim
+from ...models.kubernetes.scheduling import PodGroup
 
 
 class PodClaim(NamedTuple):

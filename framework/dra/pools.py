@@ -23,7 +23,7 @@ from .devices import Pool, PoolId
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...models import resource_api as api
+    from ...models.kubernetes import resource_api as api
     from .devices import Slice
 
 

@@ -9,8 +9,8 @@ Source: k8s.io/dynamic-resource-allocation/structured (selectorsMatch).
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...models import resource_api as api
-from ...models.semver import parse_version
+from ...models.kubernetes import resource_api as api
+from ...models.kubernetes.semver import parse_version
 from .cel.program import DeviceValues, EvaluationError, Program, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .devices import Device, qualified

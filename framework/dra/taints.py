@@ -6,7 +6,7 @@ Source: k8s.io/dynamic-resource-allocation/resourceclaim (ToleratesTaint), resou
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from ...models import resource_api as api
+from ...models.kubernetes import resource_api as api
 
 if TYPE_CHECKING:
     from .devices import Device

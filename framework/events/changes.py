@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import Final, NamedTuple
 
-from ...models.meta import KubeObject
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.requests import running_pod_requests
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import running_pod_requests
 from ..index.group_names import group_name
 from . import events
 from .events import Action, ClusterEvent, Resource

@@ -3,8 +3,8 @@
 from datetime import datetime
 from typing import ClassVar, Final
 
-from ...models.base import Timestamp
-from ...models.meta import KubeObject
+from ...models.kubernetes.base import Timestamp
+from ...models.kubernetes.meta import KubeObject
 from .changes import Occurrence
 from .events import Action, ClusterEvent, Resource
 

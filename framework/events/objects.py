@@ -8,9 +8,9 @@ from functools import cache
 from types import MappingProxyType
 from typing import Final, TypeVar, cast
 
-from ...models.meta import KubeObject
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..index.group_names import GroupName, group_name, parent_of
 
 T = TypeVar("T", bound=KubeObject)

@@ -7,9 +7,9 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from typing import Any, ClassVar, Final, NamedTuple
 
-from ...models.config import PluginArgs
-from ...models.features import FeatureGates
-from ...models.pod import Pod
+from ...models.kubernetes.config import PluginArgs
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
 from ..events.events import ClusterEvent
 from ..events.objects import ObjectStore
 

@@ -7,7 +7,7 @@ Source: kube-scheduler 1.34.1 plugins/defaultpreemption.
 
 from typing import ClassVar
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, skip

@@ -6,10 +6,10 @@ Source: kube-scheduler 1.34.1 plugins/dynamicresources.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.config import PluginArgs
-from ...models.features import FeatureGates
-from ...models.pod import Pod
-from ...models.resource_api import ResourceClaim
+from ...models.kubernetes.config import PluginArgs
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.resource_api import ResourceClaim
 from ..dra.pod_claims import ClaimProblem
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource

@@ -8,10 +8,10 @@ Source: kube-scheduler 1.36 and later, plugins/gangscheduling.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.config import PluginArgs
-from ...models.features import FeatureGates
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.config import PluginArgs
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.objects import ObjectStore
 from ..index.group_names import TreeName, group_name

@@ -5,9 +5,9 @@ Source: KEP-6012; kube-scheduler 1.37 plugins/gangscheduling (PreEnqueue, and wh
 
 from collections.abc import Iterator
 
-from ...models.features import FeatureGates
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..events.objects import ObjectStore
 from ..index.group_names import GroupName, TreeName, UnitName, group_name, parent_of
 from ..rules.hierarchy import Child, Hierarchy, in_order, knows_trees

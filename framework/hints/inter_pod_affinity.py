@@ -10,10 +10,10 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from typing import ClassVar
 
-from ...models.affinity import PodAffinity, PodAffinityTerm
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.selectors import CompiledSelector
+from ...models.kubernetes.affinity import PodAffinity, PodAffinityTerm
+from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip

@@ -6,15 +6,15 @@ Source: kube-scheduler 1.34.1 plugins/nodeaffinity, component-helpers scheduling
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, ClassVar, cast
 
-from ...models.node import Node
-from ...models.pod import Pod
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .parsing import matches_node
 
 if TYPE_CHECKING:
-    from ...models.config import NodeAffinityArgs
+    from ...models.kubernetes.config import NodeAffinityArgs
 
 
 class NodeAffinity(HintPlugin):

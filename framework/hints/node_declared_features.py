@@ -5,8 +5,8 @@ Source: kube-scheduler 1.36.2 plugins/nodedeclaredfeatures.
 
 from typing import ClassVar
 
-from ...models.node import Node
-from ...models.pod import Pod
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.declared_features import required_features

@@ -6,7 +6,7 @@ Source: kube-scheduler 1.34.1 plugins/nodeports.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.events import NODE_ADD, Action, ClusterEvent, Resource
 from ..index.ports import conflict, host_ports
 from ..vocabulary import names

@@ -8,10 +8,10 @@ Source: kube-scheduler 1.34.1 plugins/noderesources/fit.go.
 from collections.abc import Hashable, Mapping
 from typing import ClassVar, cast
 
-from ...models.config import NodeResourcesFitArgs
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.requests import in_units, pod_requests, running_pod_requests
+from ...models.kubernetes.config import NodeResourcesFitArgs
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names

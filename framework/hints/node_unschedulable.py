@@ -5,8 +5,8 @@ Source: kube-scheduler 1.34.1 plugins/nodeunschedulable.
 
 from typing import ClassVar, Final
 
-from ...models.node import Node, Taint
-from ...models.pod import Pod
+from ...models.kubernetes.node import Node, Taint
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.taints import tolerates

@@ -6,9 +6,9 @@ Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.pod import Pod
-from ...models.storage import CSINode, PersistentVolumeClaim, VolumeAttachment
-from ...models.volumes import Volume
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim, VolumeAttachment
+from ...models.kubernetes.volumes import Volume
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from ..volumes.migration import PLUGINS, handle_of, plugin_of

@@ -8,7 +8,13 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from ...models.selectors import CompiledSelector, LabelSelector, NodeSelector, NodeSelectorTerm, int64
+from ...models.kubernetes.label_selectors import (
+    CompiledSelector,
+    LabelSelector,
+    NodeSelector,
+    NodeSelectorTerm,
+    int64,
+)
 from .base import HintError
 
 _VALUE: Final = re.compile(r"(?:[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")

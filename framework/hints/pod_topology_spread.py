@@ -7,10 +7,10 @@ from collections.abc import Hashable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, cast
 
-from ...models.controllers import ReplicaSet, ReplicationController, Service, StatefulSet
-from ...models.node import Node
-from ...models.pod import Pod, TopologySpreadConstraint
-from ...models.selectors import CompiledSelector, requirement
+from ...models.kubernetes.controllers import ReplicaSet, ReplicationController, Service, StatefulSet
+from ...models.kubernetes.label_selectors import CompiledSelector, requirement
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ...models.snapshot import Snapshot
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
@@ -21,7 +21,7 @@ from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .parsing import parsed
 
 if TYPE_CHECKING:
-    from ...models.config import PodTopologySpreadArgs
+    from ...models.kubernetes.config import PodTopologySpreadArgs
 
 
 @dataclass(frozen=True, slots=True)

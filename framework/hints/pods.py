@@ -1,6 +1,6 @@
 """What several hints ask about a pod."""
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 
 
 def held_a_node(pod: Pod) -> bool:

@@ -6,7 +6,7 @@ Source: kube-scheduler 1.34.1 scheduler.go (buildQueueingHintMap).
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ...models.features import FeatureGates
+from ...models.kubernetes.features import FeatureGates
 from ..events.events import ANY_EVENT, NODE_TAINT, Action, ClusterEvent, Resource, matches
 from ..events.objects import ObjectStore
 from ..vocabulary.default_plugins import PLUGINS

@@ -1,8 +1,8 @@
 """Which resource claims the pods of a cluster use, as the cluster is now."""
 
-from ...models.features import FeatureGates
-from ...models.resource_api import ResourceClaim
-from ...models.scheduling import PodGroup
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.resource_api import ResourceClaim
+from ...models.kubernetes.scheduling import PodGroup
 from ..dra.pod_claims import PodClaims
 from ..events.objects import ObjectStore
 

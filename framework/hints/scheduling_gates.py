@@ -5,7 +5,7 @@ Source: kube-scheduler 1.34.1 plugins/schedulinggates.
 
 from typing import ClassVar
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names

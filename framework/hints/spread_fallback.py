@@ -8,7 +8,7 @@ from collections.abc import Hashable
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, cast
 
-from ...models.pod import Pod, TopologySpreadConstraint
+from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.moment import TIME_PASSED, Moment
@@ -17,7 +17,7 @@ from .base import QueueingHint, Registration, queue, skip
 from .pod_topology_spread import PodTopologySpread
 
 if TYPE_CHECKING:
-    from ...models.config import PodTopologySpreadArgs
+    from ...models.kubernetes.config import PodTopologySpreadArgs
 
 
 class FallbackSpread(PodTopologySpread):

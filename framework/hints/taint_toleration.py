@@ -6,8 +6,8 @@ Source: kube-scheduler 1.34.1 plugins/tainttoleration.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.node import Node
-from ...models.pod import Pod
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.taints import first_untolerated

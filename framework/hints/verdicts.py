@@ -4,10 +4,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...models.errors import InputError
-from ...models.features import FeatureGates
-from ...models.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.node import Node
-from ...models.pod import Pod
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ...models.recordings import HintCase
 from ..events.changes import identity, occurrences
 from ..events.events import ClusterEvent

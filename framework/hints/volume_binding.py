@@ -6,10 +6,16 @@ Source: kube-scheduler 1.34.1 plugins/volumebinding.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.annotations import MIGRATED_PLUGINS
-from ...models.pod import Pod
-from ...models.quantity import unit_ceil
-from ...models.storage import CSIDriver, CSINode, CSIStorageCapacity, PersistentVolumeClaim, StorageClass
+from ...models.kubernetes.annotations import MIGRATED_PLUGINS
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.quantity import unit_ceil
+from ...models.kubernetes.storage import (
+    CSIDriver,
+    CSINode,
+    CSIStorageCapacity,
+    PersistentVolumeClaim,
+    StorageClass,
+)
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip

@@ -6,8 +6,8 @@ Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.pod import Pod
-from ...models.storage import PersistentVolumeClaim
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..events.events import NODE_ADD, Action, ClusterEvent, Resource
 from ..vocabulary import names
 from ..volumes.disks import conflict, disks

@@ -6,8 +6,8 @@ Source: kube-scheduler 1.34.1 plugins/volumezone, k8s.io/cloud-provider volume/h
 from collections.abc import Hashable
 from typing import ClassVar
 
-from ...models.pod import Pod
-from ...models.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
 from ..volumes.zones import zones_of

@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from ...models.affinity import PodAffinityTerm
-from ...models.pod import Pod
-from ...models.selectors import CompiledSelector
+from ...models.kubernetes.affinity import PodAffinityTerm
+from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.kubernetes.pod import Pod
 
 Namespaces = Mapping[str, Mapping[str, str]]
 """Namespace name to its labels."""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ...models.progress import Watch, unwatched
 from ...models.snapshot import Snapshot
 from ..vocabulary import names
@@ -38,12 +38,12 @@ from .readings import Readings
 from .taints import TaintClasses
 
 if TYPE_CHECKING:
-    from ...models.config import (
+    from ...models.kubernetes.config import (
         NodeResourcesBalancedAllocationArgs,
         NodeResourcesFitArgs,
         PodTopologySpreadArgs,
     )
-    from ...models.node import Node
+    from ...models.kubernetes.node import Node
 
 T = TypeVar("T")
 

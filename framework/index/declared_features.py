@@ -9,7 +9,7 @@ Source: k8s.io/component-helpers/nodedeclaredfeatures (features/registry.go and 
 
 from typing import Final
 
-from ...models.pod import PodSpec
+from ...models.kubernetes.pod import PodSpec
 
 RESTART_ALL: Final = "RestartAllContainersOnContainerExits"
 HOST_NETWORK_USERS: Final = "UserNamespacesHostNetworkSupport"

@@ -12,8 +12,8 @@ A `DoNotSchedule` constraint all of whose `fallbackCriteria` hold is soft in thi
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from ...models.config import PodTopologySpreadArgs
-from ...models.pod import Pod
+from ...models.kubernetes.config import PodTopologySpreadArgs
+from ...models.kubernetes.pod import Pod
 
 
 def preemption_failed(pod: Pod) -> bool:

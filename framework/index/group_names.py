@@ -7,8 +7,8 @@ Sources: KEP-4671, KEP-5832, KEP-6012.
 
 from typing import NamedTuple
 
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 
 
 class GroupName(NamedTuple):

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from ...models.selectors import CompiledSelector
+from ...models.kubernetes.label_selectors import CompiledSelector
 from ..vocabulary.arrays import Bools, Ints
 
 

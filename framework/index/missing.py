@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.quantity import format_quantity
-from ...models.selectors import CompiledSelector, Requirement
+from ...models.kubernetes.label_selectors import CompiledSelector, Requirement
+from ...models.kubernetes.quantity import format_quantity
 
 if TYPE_CHECKING:
     from .cluster import Cluster

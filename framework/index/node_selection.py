@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.selectors import CompiledNodeSelector, CompiledTerm, NodeSelector, Requirement
+from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm, NodeSelector, Requirement
 from ..vocabulary.arrays import Bools
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ Source: kube-scheduler 1.34.1 plugins/helper/spread.go.
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...models.meta import OwnerReference
-from ...models.selectors import CompiledSelector, compile_requirements, requirement
+from ...models.kubernetes.label_selectors import CompiledSelector, compile_requirements, requirement
+from ...models.kubernetes.meta import OwnerReference
 from ...models.snapshot import Snapshot
 
 _CONTROLLERS: Final = {

@@ -6,10 +6,15 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import Final
 
-from ...models.features import FeatureGates
-from ...models.pod import Pod
-from ...models.requests import pod_requests, running_pod_requests, running_scoring_requests, scoring_requests
-from ...models.selectors import CompiledSelector
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import (
+    pod_requests,
+    running_pod_requests,
+    running_scoring_requests,
+    scoring_requests,
+)
 from .affinity import PodTerms
 from .ports import HostPort
 

@@ -6,7 +6,7 @@ Source: kube-scheduler 1.34.1 framework/types.go (HostPortInfo), plugins/nodepor
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 
 ANY_ADDRESS: Final = "0.0.0.0"
 

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...models.requests import in_units
+from ...models.kubernetes.requests import in_units
 from .podinfo import RequestsIndex
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from ...models.features import FeatureGates
-    from ...models.node import Node
-    from ...models.pod import Pod
+    from ...models.kubernetes.features import FeatureGates
+    from ...models.kubernetes.node import Node
+    from ...models.kubernetes.pod import Pod
     from .podinfo import PodInfo, Requests
 
 # Entries beyond which a table is not handed on: what no pod has any more is never dropped one by one, and a

@@ -5,7 +5,7 @@ Not part of it: name, creation time, nominated node, and whatever only matters o
 
 from collections.abc import Collection, Hashable
 
-from ...models.pod import Container, TopologySpreadConstraint
+from ...models.kubernetes.pod import Container, TopologySpreadConstraint
 from .declared_features import required_features
 from .podinfo import PodInfo
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.features import FeatureGates
-from ...models.node import Taint
-from ...models.pod import Toleration
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.node import Taint
+from ...models.kubernetes.pod import Toleration
 from ...models.validation.creation.names import decimal_integer
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.config import PluginArgs
+from ...models.kubernetes.config import PluginArgs
 from ..index.missing import Missing
 from ..vocabulary.arrays import Bools, Ints
 from ..vocabulary.status import Code, Status

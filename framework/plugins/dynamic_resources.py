@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
-from ...models.config import PluginArgs
-from ...models.quantity import format_quantity
+from ...models.kubernetes.config import PluginArgs
+from ...models.kubernetes.quantity import format_quantity
 from ..dra.allocation import Allocation, write
 from ..dra.answers import ERROR, FAULTY, FITS, NO_ROOM, TIMEOUT, Answer, Answers
 from ..dra.claims import ClaimSpec

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 import numpy as np
 
-from ...models.images import normalized
+from ...models.kubernetes.images import normalized
 from ..vocabulary import names
 from ..vocabulary.arrays import Ints
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, cast
 
 import numpy as np
 
-from ...models.config import InterPodAffinityArgs, PluginArgs
+from ...models.kubernetes.config import InterPodAffinityArgs, PluginArgs
 from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.missing import Missing, label_of, named, selected

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 import numpy as np
 
-from ...models.config import PluginArgs
+from ...models.kubernetes.config import PluginArgs
 from ..index.missing import Missing
 from ..vocabulary import names
 from ..vocabulary.arrays import Ints

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 import numpy as np
 
-from ...models.affinity import NodeAffinity as NodeAffinitySpec
-from ...models.affinity import PreferredSchedulingTerm
-from ...models.config import NodeAffinityArgs, PluginArgs
-from ...models.selectors import CompiledTerm, NodeSelector, Requirement, requirement
+from ...models.kubernetes.affinity import NodeAffinity as NodeAffinitySpec
+from ...models.kubernetes.affinity import PreferredSchedulingTerm
+from ...models.kubernetes.config import NodeAffinityArgs, PluginArgs
+from ...models.kubernetes.label_selectors import CompiledTerm, NodeSelector, Requirement, requirement
 from ..index.missing import Missing, condition, label_of
 from ..index.node_selection import required_mask, selector_mask, term_mask
 from ..vocabulary import names

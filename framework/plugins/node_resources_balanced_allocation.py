@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, ClassVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.config import NodeResourcesBalancedAllocationArgs, PluginArgs
+from ...models.kubernetes.config import NodeResourcesBalancedAllocationArgs, PluginArgs
 from ..rules.scored_resources import Amounts, ScoredResources
 from ..vocabulary import names
 from ..vocabulary.arrays import Bools, Ints

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 import numpy as np
 
-from ...models.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
 from ...models.errors import KubestowError
-from ...models.requests import extended_resource
+from ...models.kubernetes.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
+from ...models.kubernetes.requests import extended_resource
 from ..dra.extended import mapped_resources
 from ..dra.extended import offered as nodes_that_offer
 from ..index.missing import Missing, short_of

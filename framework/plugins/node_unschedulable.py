@@ -8,7 +8,7 @@ from typing import ClassVar, Final
 
 import numpy as np
 
-from ...models.node import Taint
+from ...models.kubernetes.node import Taint
 from ..index.missing import Missing
 from ..index.taints import tolerates
 from ..vocabulary import names

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.config import PluginArgs
+from ...models.kubernetes.config import PluginArgs
 from ..index.matchers import Matcher
 from ..index.missing import Missing
 from ..rules import spread

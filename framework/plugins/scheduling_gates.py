@@ -3,7 +3,7 @@
 Source: kube-scheduler 1.34.1 plugins/schedulinggates.
 """
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 
 
 def gates_message(pod: Pod) -> str:

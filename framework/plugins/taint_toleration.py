@@ -15,8 +15,8 @@ from ..vocabulary.arrays import Ints
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
 
 if TYPE_CHECKING:
-    from ...models.config import PluginArgs
-    from ...models.pod import Toleration
+    from ...models.kubernetes.config import PluginArgs
+    from ...models.kubernetes.pod import Toleration
     from ..index.cluster import Cluster
     from ..state.state import State
 

@@ -10,7 +10,7 @@ from typing import ClassVar, Final
 
 import numpy as np
 
-from ...models.node import ZONE
+from ...models.kubernetes.node import ZONE
 from ..index.missing import Missing, label_of
 from ..vocabulary import names
 from ..vocabulary.arrays import Bools

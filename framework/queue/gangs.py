@@ -7,9 +7,9 @@ Source: kube-scheduler 1.36 and later, plugins/gangscheduling.
 
 from collections.abc import Collection
 
-from ...models.features import FeatureGates
-from ...models.pod import Pod
-from ...models.scheduling import GroupSpec, PodGroup, Workload
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import GroupSpec, PodGroup, Workload
 from ..events.objects import ObjectStore
 from ..hints.group_trees import GroupTrees
 from ..index.group_names import GroupName, group_name

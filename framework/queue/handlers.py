@@ -5,11 +5,11 @@ Source: kube-scheduler 1.34.1 eventhandlers.go.
 
 from collections.abc import Iterable
 
-from ...models.controllers import Namespace
-from ...models.meta import KubeObject
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup
+from ...models.kubernetes.controllers import Namespace
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup
 from ..events import events
 from ..events.changes import Audience, Occurrence, occurrences
 from ..events.events import Action, ClusterEvent, Resource

@@ -6,10 +6,10 @@ SchedulerQueueingHints is off.
 
 from collections import Counter
 
-from ...models.features import FeatureGates
-from ...models.node import Node
-from ...models.pod import Pod
-from ...models.requests import in_units, pod_requests, running_pod_requests
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
 from ..events.objects import ObjectStore
 from ..index.ports import conflict, host_ports
 from ..index.taints import tolerates

@@ -3,7 +3,7 @@
 Source: kube-scheduler 1.34.1 backend/queue/nominator.go.
 """
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 
 

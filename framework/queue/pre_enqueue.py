@@ -6,8 +6,8 @@ Source: kube-scheduler 1.34.1 plugins/schedulinggates, plugins/dynamicresources,
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from ...models.features import FeatureGates
-from ...models.pod import Pod
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.pod import Pod
 from ..dra.pod_claims import ClaimProblem
 from ..events.changes import identity
 from ..events.objects import ObjectStore

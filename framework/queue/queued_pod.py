@@ -6,7 +6,7 @@ Source: kube-scheduler 1.34.1 framework/types.go (QueuedPodInfo).
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 
 

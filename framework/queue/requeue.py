@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Mapping
 from enum import IntEnum
 
-from ...models.pod import Pod
+from ...models.kubernetes.pod import Pod
 from ..events.changes import Audience, Occurrence, identity
 from ..events.events import ClusterEvent
 from ..hints.base import Registration, ask

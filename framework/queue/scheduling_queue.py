@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from ...models.config import KubeSchedulerConfiguration
-from ...models.features import FeatureGates
-from ...models.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.pod import Pod
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ...models.kubernetes.pod import Pod
 from ..events import events
 from ..events.changes import Occurrence, identity, pod_events, schedulable_change
 from ..events.events import ClusterEvent

@@ -10,7 +10,7 @@ Source: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (f
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ...models.selectors import CompiledSelector
+from ...models.kubernetes.label_selectors import CompiledSelector
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

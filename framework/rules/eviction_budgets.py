@@ -13,10 +13,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ...models.budgets import is_healthy
+from ...models.kubernetes.budgets import is_healthy
 
 if TYPE_CHECKING:
-    from ...models.policy import PodDisruptionBudget
+    from ...models.kubernetes.policy import PodDisruptionBudget
     from ..index.cluster import Cluster
 
 

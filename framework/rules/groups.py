@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from ...models.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
+from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
 from ..index.group_names import GroupName, group_name
 from ..index.queue_order import queue_key
 from ..vocabulary.workload_cycles import V1_37, WorkloadCycle

@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...models.features import SINCE, FeatureGates
-from ...models.scheduling import CompositePodGroup, PodGroup, PodGroupSpec
+from ...models.kubernetes.features import SINCE, FeatureGates
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PodGroupSpec
 from ...models.snapshot import Snapshot
 from ...models.validation.scheduling import MOST_LEVELS
 from ..index.group_names import parent_of

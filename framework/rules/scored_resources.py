@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.config import ResourceSpec
+from ...models.kubernetes.config import ResourceSpec
 from ..vocabulary.arrays import Bools, Ints
 from ..vocabulary.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, block, rows_of
 

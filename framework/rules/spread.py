@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Final, cast
 
 import numpy as np
 
-from ...models.config import PodTopologySpreadArgs
-from ...models.features import FeatureGates
-from ...models.pod import TopologySpreadConstraint
-from ...models.selectors import CompiledSelector, requirement
+from ...models.kubernetes.config import PodTopologySpreadArgs
+from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.label_selectors import CompiledSelector, requirement
+from ...models.kubernetes.pod import TopologySpreadConstraint
 from ..index.fallback import falls_back
 from ..index.matchers import Matcher
 from ..index.node_selection import required_mask

@@ -5,7 +5,7 @@ Source: kube-scheduler 1.34.1 plugins/tainttoleration.
 
 import numpy as np
 
-from ...models.pod import Toleration
+from ...models.kubernetes.pod import Toleration
 from ..index.cluster import Cluster
 from ..index.taints import first_untolerated
 from ..vocabulary.arrays import Bools

@@ -33,7 +33,7 @@ from ..workload.units import opening, units
 from .causes import causes, terminating_in_the_way
 
 if TYPE_CHECKING:
-    from ...models.pod import Pod
+    from ...models.kubernetes.pod import Pod
     from ..cycle.candidate_cost import Candidate
 
 _NEAR: Final = 3

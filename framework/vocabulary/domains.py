@@ -7,7 +7,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.node import Node
+from ...models.kubernetes.node import Node
 from .arrays import Bools, Ints
 
 _MOST_CHOICES: Final = 64

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, cast
 
-from ...models.config import (
+from ...models.errors import KubestowError
+from ...models.kubernetes.config import (
     GangSchedulingArgs,
     KubeSchedulerConfiguration,
     KubeSchedulerProfile,
@@ -16,8 +17,7 @@ from ...models.config import (
     PluginRef,
     PluginSet,
 )
-from ...models.errors import KubestowError
-from ...models.features import FeatureGates
+from ...models.kubernetes.features import FeatureGates
 from . import names
 from .default_plugins import (
     BIND,

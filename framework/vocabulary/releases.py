@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
-from ...models.kube_version import KubeVersion
+from ...models.kubernetes.kube_version import KubeVersion
 from . import names
 from .default_plugins import PLUGINS, SCORE
 from .workload_cycles import PROPOSAL, V1_36, V1_37

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.storage import CSINode, PersistentVolumeClaim
+from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
 from ..vocabulary.arrays import Bools, Ints
 from .migration import PLUGINS, counts_on, handle_of, plugin_of
 from .storage import storage_of

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.annotations import SELECTED_NODE
-from ...models.storage import PersistentVolumeClaim
+from ...models.kubernetes.annotations import SELECTED_NODE
+from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..vocabulary.arrays import Bools
 from .attachments import attachments_of
 from .migration import PLUGINS, announces, plugin_of, translated_affinity

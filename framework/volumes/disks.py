@@ -6,7 +6,7 @@ Source: kube-scheduler 1.34.1 plugins/volumerestrictions/volume_restrictions.go.
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from ...models.volumes import Volume
+from ...models.kubernetes.volumes import Volume
 
 
 class Disk(NamedTuple):

@@ -10,17 +10,17 @@ in_tree_volume.go); kube-scheduler 1.34.1 plugins/nodevolumelimits/utils.go, plu
 import re
 from typing import Final, NamedTuple
 
-from ...models.annotations import MIGRATED_PLUGINS
-from ...models.node import ZONE
-from ...models.selectors import (
+from ...models.kubernetes.annotations import MIGRATED_PLUGINS
+from ...models.kubernetes.label_selectors import (
     CompiledNodeSelector,
     CompiledTerm,
     Requirement,
     compile_requirements,
     requirement,
 )
-from ...models.storage import CSINode, PersistentVolume
-from ...models.volumes import InTreeSources
+from ...models.kubernetes.node import ZONE
+from ...models.kubernetes.storage import CSINode, PersistentVolume
+from ...models.kubernetes.volumes import InTreeSources
 
 REGION: Final = "topology.kubernetes.io/region"
 OLD_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...models.quantity import Quantity
-from ...models.selectors import CompiledSelector
-from ...models.storage import PersistentVolume, PersistentVolumeClaim
+from ...models.kubernetes.label_selectors import CompiledSelector
+from ...models.kubernetes.quantity import Quantity
+from ...models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
 from .storage import Storage, capacity_of, class_of_volume, requested, storage_of
 
 if TYPE_CHECKING:

@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...models.quantity import unit_ceil
-from ...models.selectors import (
+from ...models.kubernetes.label_selectors import (
     CompiledNodeSelector,
     CompiledSelector,
     CompiledTerm,
     compile_requirements,
     requirement,
 )
-from ...models.storage import StorageClass
+from ...models.kubernetes.quantity import unit_ceil
+from ...models.kubernetes.storage import StorageClass
 from ..index.node_selection import requirement_mask, selector_mask
 from ..vocabulary.arrays import Bools
 from .offers import Wish

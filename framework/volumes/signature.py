@@ -8,8 +8,8 @@ several pods share, and what a message names, keeps its name.
 from collections.abc import Hashable
 from typing import TYPE_CHECKING
 
-from ...models.annotations import SELECTED_NODE
-from ...models.storage import PersistentVolumeClaim
+from ...models.kubernetes.annotations import SELECTED_NODE
+from ...models.kubernetes.storage import PersistentVolumeClaim
 from .attachments import attachments_of
 from .claims import claims_of
 from .migration import plugin_of

@@ -8,14 +8,19 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.annotations import BETA_CLASS, BIND_COMPLETED, IS_DEFAULT_CLASS
-from ...models.quantity import Quantity
-from ...models.storage import CSIStorageCapacity, PersistentVolume, PersistentVolumeClaim, StorageClass
+from ...models.kubernetes.annotations import BETA_CLASS, BIND_COMPLETED, IS_DEFAULT_CLASS
+from ...models.kubernetes.quantity import Quantity
+from ...models.kubernetes.storage import (
+    CSIStorageCapacity,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+)
 from ..index.node_selection import requirement_mask, selector_mask
 from ..vocabulary.arrays import Bools
 
 if TYPE_CHECKING:
-    from ...models.selectors import CompiledNodeSelector, CompiledTerm
+    from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm
     from ..index.cluster import Cluster
 
 NO_PROVISIONER: Final = "kubernetes.io/no-provisioner"

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.pod import Pod
-from ...models.storage import PersistentVolumeClaim
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..vocabulary.arrays import Bools
 from .disks import Disk, disks
 from .migration import PLUGINS, handle_of, plugin_of

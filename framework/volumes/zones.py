@@ -5,8 +5,8 @@ Source: cloud-provider volume/helpers/zones.go.
 
 from typing import Final
 
-from ...models.node import ZONE
-from ...models.storage import PersistentVolume
+from ...models.kubernetes.node import ZONE
+from ...models.kubernetes.storage import PersistentVolume
 from .migration import OLD_REGION, OLD_ZONE, REGION, SEVERAL
 
 LABELS: Final[tuple[str, ...]] = (OLD_ZONE, OLD_REGION, ZONE, REGION)

@@ -3,7 +3,7 @@
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
-from ...models.config import GangSchedulingArgs, KubeSchedulerConfiguration, NodeResourcesFitArgs
+from ...models.kubernetes.config import GangSchedulingArgs, KubeSchedulerConfiguration, NodeResourcesFitArgs
 from ..vocabulary import names, workload_cycles
 from .bin_packing import PlacementBinPacking
 from .dra_test import DRATestPlugin

@@ -6,7 +6,7 @@ Source: kube-scheduler plugins/noderesources and plugins/podgrouppodscount (1.36
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 
-from ...models.config import ResourceSpec
+from ...models.kubernetes.config import ResourceSpec
 from ..plugins.base import MAX_NODE_SCORE
 from ..vocabulary import names
 from ..vocabulary.resources import CPU, EPHEMERAL_STORAGE, MEMORY

@@ -7,7 +7,7 @@ from typing import Any, Final
 import orjson
 from pydantic import BaseModel
 
-from ...models.kinds import find_kind
+from ...models.kubernetes.kinds import find_kind
 from ...models.progress import Watch, unwatched
 from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, Texts
 from .walk import rewritten

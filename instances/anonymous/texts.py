@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.annotations import (
+from ...models.kubernetes.annotations import (
     BETA_CLASS,
     COMPLETION_INDEX,
     DO_NOT_DISRUPT,
@@ -22,9 +22,9 @@ from ...models.annotations import (
     SAFE_TO_EVICT,
     SELECTED_NODE,
 )
-from ...models.images import normalized
-from ...models.kinds import KINDS
-from ...models.selectors import int64
+from ...models.kubernetes.images import normalized
+from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.label_selectors import int64
 from .cel import Selector
 
 if TYPE_CHECKING:

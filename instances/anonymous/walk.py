@@ -6,12 +6,12 @@ from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel
 
-from ...models.config import ARGUMENTS, PluginConfig
-from ...models.resource_api import Device, DeviceCapacity, ResourceClaim, ResourceClaimTemplate
-from ...models.resource_v1beta1 import is_v1beta1, lower_flat_requests
-from ...models.scheduling import PodGroupSpec
-from ...models.storage import PersistentVolumeSpec
-from ...models.volumes import VOLUME_SOURCES, Volume
+from ...models.kubernetes.config import ARGUMENTS, PluginConfig
+from ...models.kubernetes.resource_api import Device, DeviceCapacity, ResourceClaim, ResourceClaimTemplate
+from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_requests
+from ...models.kubernetes.scheduling import PodGroupSpec
+from ...models.kubernetes.storage import PersistentVolumeSpec
+from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
 from ..unknown_fields import Part, shape_of, spellings
 from .roles import DROP, NAMES_OF_THEIR_OWN, holds_text, role_of
 from .texts import Texts

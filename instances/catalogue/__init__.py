@@ -16,7 +16,7 @@ import yaml
 from pydantic import BaseModel, ConfigDict, Field
 
 from ...models.errors import KubestowError
-from ...models.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 
 
 class _Model(BaseModel):

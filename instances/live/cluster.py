@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
-from ...models.features import FeatureGates
+from ...models.kubernetes.features import FeatureGates
 from ...models.progress import Watch, unwatched
 from ...models.snapshot import Snapshot
 from ..manifests import snapshot_of

@@ -7,11 +7,11 @@ APIResourceList).
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from ...models.config import KubeSchedulerConfiguration
 from ...models.errors import KubestowError
-from ...models.kinds import KINDS
-from ...models.meta import KubeObject
-from ...models.snapshot_info import SnapshotInfo
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ..dump import resource
 from .client import Client, Refused
 

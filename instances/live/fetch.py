@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.progress import Watch, unwatched
-from ...models.snapshot_info import SnapshotInfo
 from ..lean import lean
 from .client import Client, Refused
 from .discovery import ASKED, Served, discover

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
-from ...models.node import ZONE
+from ...models.kubernetes.node import ZONE
 from ...models.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ..documents import the_document
 from ..files import read_file

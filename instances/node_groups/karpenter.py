@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.node import ZONE
+from ...models.kubernetes.node import ZONE
 from ...models.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ..scenario_reader import Section
 

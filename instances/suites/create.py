@@ -7,14 +7,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
-from ...models.kube_version import DEFAULT_KUBE_VERSION
+from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 from .. import catalogue
 from .file import KIND, files_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...models.kube_version import KubeVersion
+    from ...models.kubernetes.kube_version import KubeVersion
 
 
 def new_suite(

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
-from ...models.features import FeatureGates
+from ...models.kubernetes.features import FeatureGates
 from ...models.progress import Watch, unwatched
 from ...models.suite import SuiteRound, rules_of
 from ..files import read_files

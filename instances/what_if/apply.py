@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ...models import changes
 from ...models.changes import Change, Changed, ChangeSet
-from ...models.config import KubeSchedulerConfiguration
 from ...models.errors import KubestowError
+from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.validation import check, read
 from ..manifests import snapshot_of
 from .fields import patch, set_field

@@ -11,10 +11,10 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.admission import PriorityClasses, admit
 from ...models.errors import KubestowError
-from ...models.pod import Pod
-from ...models.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.validation import check, read, title
 from ..unknown_fields import unknown_fields
 from .references import find, with_object
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...models.changes import Changed, Patch, SetField
-    from ...models.meta import KubeObject
+    from ...models.kubernetes.meta import KubeObject
 
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
 _TEMPLATED: Final = ("ReplicaSet", "Deployment", "StatefulSet", "Job", "DaemonSet")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models import changes
 from ...models.changes import Change, ChangeSet
-from ...models.node import ZONE
+from ...models.kubernetes.node import ZONE
 from ..documents import the_document
 from ..files import read_file
 from ..raw_objects import plain

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.changes import LIKE, AddNodes, Changed, CordonNode, RemoveNode, ZoneDown
 from ...models.daemons import is_daemon, node_meant
 from ...models.errors import KubestowError
+from ...models.kubernetes.node import Node, NodeSpec
 from ...models.leaving import fate_of, without_pods
-from ...models.node import Node, NodeSpec
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-    from ...models.pod import Pod
-    from ...models.resource_api import ResourceSlice
+    from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.resource_api import ResourceSlice
     from ...models.snapshot import Snapshot
 
 HOST: Final = "kubernetes.io/hostname"

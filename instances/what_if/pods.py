@@ -10,7 +10,7 @@ from .references import find
 
 if TYPE_CHECKING:
     from ...models.changes import Changed, DeletePod
-    from ...models.pod import Pod
+    from ...models.kubernetes.pod import Pod
 
 
 def delete(changed: Changed, change: DeletePod) -> Changed:

@@ -7,7 +7,7 @@ from functools import cache
 from typing import Any, Final, get_args, get_type_hints
 
 from ...models.errors import KubestowError
-from ...models.meta import KubeObject
+from ...models.kubernetes.meta import KubeObject
 from ...models.snapshot import Snapshot
 from ...models.validation import title
 

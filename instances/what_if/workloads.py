@@ -11,13 +11,13 @@ from __future__ import annotations
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.admission import PriorityClasses, admit
-from ...models.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ...models.errors import KubestowError
+from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.leaving import without_pods
-from ...models.meta import KubeObject
-from ...models.pod import Pod
-from ...models.storage import PersistentVolumeClaim
 from ...models.surplus import ordinal_of, who_goes_first
 from ...models.validation import title
 from ..crowds import MOST_PODS

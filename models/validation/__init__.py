@@ -8,9 +8,9 @@ is never refused. Types and closed sets of values are the models' own; they are 
 from collections.abc import Callable
 from typing import Any
 
-from ..config import KubeSchedulerConfiguration
 from ..errors import InputError
-from ..meta import KubeObject
+from ..kubernetes.config import KubeSchedulerConfiguration
+from ..kubernetes.meta import KubeObject
 from .common import metadata_faults
 from .config import configuration_faults
 from .controllers import (

@@ -4,8 +4,13 @@ Source: apimachinery meta/v1/validation, kubernetes pkg/apis/core/validation. Sp
 are not checked: no rule of scheduling depends on them.
 """
 
-from ..meta import ObjectMeta
-from ..selectors import LabelSelector, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from ..kubernetes.label_selectors import (
+    LabelSelector,
+    NodeSelector,
+    NodeSelectorRequirement,
+    NodeSelectorTerm,
+)
+from ..kubernetes.meta import ObjectMeta
 from .faults import Fault, Faults, required_text
 
 

@@ -5,8 +5,8 @@ Source: kube-scheduler 1.34.1 apis/config/validation.
 
 from collections.abc import Sequence
 
-from ..base import to_kube_case
-from ..config import (
+from ..kubernetes.base import to_kube_case
+from ..kubernetes.config import (
     DefaultPreemptionArgs,
     InterPodAffinityArgs,
     KubeSchedulerConfiguration,

@@ -3,9 +3,16 @@
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """
 
-from ..controllers import DaemonSet, Deployment, Job, ReplicaSet, ReplicationController, StatefulSet
-from ..pod import PodTemplateSpec
-from ..selectors import LabelSelector
+from ..kubernetes.controllers import (
+    DaemonSet,
+    Deployment,
+    Job,
+    ReplicaSet,
+    ReplicationController,
+    StatefulSet,
+)
+from ..kubernetes.label_selectors import LabelSelector
+from ..kubernetes.pod import PodTemplateSpec
 from .common import label_selector_faults
 from .faults import Fault, Faults, at_least, known, number_or_share
 from .pod import template_faults

@@ -3,7 +3,7 @@
 Source: kubernetes pkg/apis/core/validation (ValidateNode, validateNodeTaints).
 """
 
-from ..node import Node
+from ..kubernetes.node import Node
 from .faults import Fault, Faults, required_text
 from .resources import amount_faults
 

@@ -6,8 +6,8 @@ validateAffinity); KEP-3022 for minDomains, KEP-3990 for fallbackCriteria.
 
 from collections.abc import Sequence
 
-from ..affinity import Affinity, NodeAffinity, PodAffinity, PodAffinityTerm
-from ..pod import Toleration, TopologySpreadConstraint
+from ..kubernetes.affinity import Affinity, NodeAffinity, PodAffinity, PodAffinityTerm
+from ..kubernetes.pod import Toleration, TopologySpreadConstraint
 from .common import label_selector_faults, node_selector_faults, node_term_faults
 from .faults import Fault, Faults, required_text, unique, within
 

@@ -8,8 +8,8 @@ Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and what it calls).
 
 from collections.abc import Collection, Sequence
 
-from ..pod import ContainerPort, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
-from ..volumes import Volume
+from ..kubernetes.pod import ContainerPort, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
+from ..kubernetes.volumes import Volume
 from .faults import Fault, Faults, required_text, unique, within
 from .placement import affinity_faults, spread_faults, toleration_faults
 from .resources import amount_faults, container_resource_faults, pod_resource_faults

@@ -3,7 +3,7 @@
 Source: kubernetes pkg/apis/policy/validation.
 """
 
-from ..policy import PodDisruptionBudget
+from ..kubernetes.policy import PodDisruptionBudget
 from .common import label_selector_faults
 from .faults import Fault, Faults, known, number_or_share
 

@@ -7,10 +7,10 @@ from typing import Any, TypeVar, cast
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from ..base import Kept
-from ..config import KubeSchedulerConfiguration
 from ..errors import InputError
-from ..meta import KubeObject
+from ..kubernetes.base import Kept
+from ..kubernetes.config import KubeSchedulerConfiguration
+from ..kubernetes.meta import KubeObject
 from .faults import below, one_of
 
 AnyObject = KubeObject | KubeSchedulerConfiguration

@@ -6,7 +6,7 @@ object is refused.
 
 from collections.abc import Sequence
 
-from ..resource_api import (
+from ..kubernetes.resource_api import (
     CapacityRequestPolicy,
     Device,
     DeviceClaim,
@@ -23,7 +23,7 @@ from ..resource_api import (
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from ..semver import parse_version
+from ..kubernetes.semver import parse_version
 from .common import node_selector_faults
 from .faults import Fault, Faults, at_least, at_most_items, below, not_negative, required_text, unique
 

@@ -9,9 +9,9 @@ Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements).
 from collections.abc import Collection, Mapping
 from fractions import Fraction
 
-from ..pod import ResourceRequirements
-from ..quantity import format_quantity
-from ..requests import extended_resource, pod_level_resource
+from ..kubernetes.pod import ResourceRequirements
+from ..kubernetes.quantity import format_quantity
+from ..kubernetes.requests import extended_resource, pod_level_resource
 from .faults import Fault, Faults, below, not_negative
 
 

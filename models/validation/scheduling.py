@@ -8,7 +8,7 @@ Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-5729
 
 from collections.abc import Iterator
 
-from ..scheduling import (
+from ..kubernetes.scheduling import (
     CompositePodGroup,
     CompositePodGroupTemplate,
     GroupSpec,

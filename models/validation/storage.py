@@ -3,7 +3,7 @@
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from ..storage import (
+from ..kubernetes.storage import (
     CSINode,
     CSIStorageCapacity,
     PersistentVolume,
@@ -11,7 +11,7 @@ from ..storage import (
     StorageClass,
     VolumeAttachment,
 )
-from ..volumes import PersistentVolumeClaimSpec
+from ..kubernetes.volumes import PersistentVolumeClaimSpec
 from .common import label_selector_faults, node_selector_faults
 from .faults import Fault, Faults, at_least, known, not_negative, required_text, unique
 

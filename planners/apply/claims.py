@@ -9,7 +9,7 @@ from __future__ import annotations
 import zlib
 from typing import TYPE_CHECKING, Any
 
-from ...models.meta import generated_name
+from ...models.kubernetes.meta import generated_name
 from .forms import awaited, patched, status_patched, status_tested
 from .places import Place
 from .request import Request

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
-    from ...models import resource_api as api
+    from ...models.kubernetes import resource_api as api
 
 MOST_WAYS = 2_000
 """Devices for the claims of one pod on one node beyond this number are not tried."""

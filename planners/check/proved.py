@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ...models.affinity import PodAffinityTerm
-    from ...models.node import Taint
-    from ...models.pod import Pod, Toleration
+    from ...models.kubernetes.affinity import PodAffinityTerm
+    from ...models.kubernetes.node import Taint
+    from ...models.kubernetes.pod import Pod, Toleration
     from ...models.snapshot import Snapshot
 
 

@@ -9,18 +9,18 @@ from __future__ import annotations
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
-from ...models.quantity import format_quantity
-from ...models.requests import in_units, pod_requests, running_pod_requests
-from ...models.selectors import requirement
+from ...models.kubernetes.label_selectors import requirement
+from ...models.kubernetes.quantity import format_quantity
+from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
 from .proved import Proved, tolerates
 from .recount_pods import of_company, of_distance, of_spread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ...models.node import Node
-    from ...models.pod import Pod
-    from ...models.policy import PodDisruptionBudget
+    from ...models.kubernetes.node import Node
+    from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.policy import PodDisruptionBudget
     from ...models.snapshot import Snapshot
 
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ...models.selectors import requirement
+from ...models.kubernetes.label_selectors import requirement
 from .proved import tolerates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...models.affinity import PodAffinityTerm
-    from ...models.node import Node
-    from ...models.pod import Pod, TopologySpreadConstraint
+    from ...models.kubernetes.affinity import PodAffinityTerm
+    from ...models.kubernetes.node import Node
+    from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
     from .proved import Proved
 
 

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Final
 from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.vocabulary import names
+from ...models.kubernetes.meta import Condition
 from ...models.memory import collect_young
-from ...models.meta import Condition
 from ...simulation.agenda import LATE
 from ...simulation.groups import Groups
 from ...solver.api import solve_round
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.index.group_names import UnitName
     from ...framework.queue.queued_pod import QueuedPod
-    from ...models.pod import Pod
+    from ...models.kubernetes.pod import Pod
     from ...simulation.effects import Effects
     from ...solver.plans.making_room import Room
     from ...solver.plans.outcome import SolvedRound

@@ -10,7 +10,7 @@ from ...models.progress import unwatched
 from ...solver.api import solve_greedy_round
 
 if TYPE_CHECKING:
-    from ...models.kube_version import KubeVersion
+    from ...models.kubernetes.kube_version import KubeVersion
     from ...models.plan import Plan
     from ...models.progress import Watch
     from ...models.snapshot import Snapshot

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ...models.admission import PriorityClasses, admit
 from ...models.errors import is_interrupt
+from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.progress import unwatched
 from ...models.recount import counted_anew
-from ...models.requests import in_units, pod_requests
 from ...models.tiers import importance
 from ...models.what_if import MadeAgain, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
 from ...simulation.daemons import daemons_on
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ...models.changes import Changed
-    from ...models.node import Node
+    from ...models.kubernetes.node import Node
+    from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier
-    from ...models.pod import Pod
     from ...models.progress import Watch
     from ...models.snapshot import Snapshot
     from ...models.what_if import Fate

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 from ...framework.index.missing import readable
 from ...framework.rules.groups import group_of
 from ...framework.state.state import State
-from ...models.node import ZONE
-from ...models.requests import pod_requests, running_pod_requests
+from ...models.kubernetes.node import ZONE
+from ...models.kubernetes.requests import pod_requests, running_pod_requests
 from ...solver.plans.topology import chosen_key
 
 if TYPE_CHECKING:

@@ -31,8 +31,8 @@ from .variable_index import VariableIndex
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ..model.component import Component
     from ..options import SolveOptions
+    from .component import Component
     from .solution import Solution
     from .sparse_rows import Ints
 

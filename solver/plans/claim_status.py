@@ -20,7 +20,12 @@ if TYPE_CHECKING:
     from ...framework.dra.devices import Device, DeviceId
     from ...framework.dra.index import DeviceIndex
     from ...framework.index.cluster import Cluster
-    from ...models.resource_api import DeviceClaim, DeviceRequest, DeviceSubRequest, ExactDeviceRequest
+    from ...models.kubernetes.resource_api import (
+        DeviceClaim,
+        DeviceRequest,
+        DeviceSubRequest,
+        ExactDeviceRequest,
+    )
 
 
 class ClaimStatuses:

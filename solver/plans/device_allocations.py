@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from ...framework.dra.index import DeviceIndex
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
+    from ...models.kubernetes.resource_api import DeviceClaim
     from ...models.plan import Plan
-    from ...models.resource_api import DeviceClaim
 
 
 def chosen_devices(cluster: Cluster, plan: Plan) -> dict[str, Allocation]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import Group, group_of, groups
 from ...models.errors import InputError
-from ...models.node import ZONE
+from ...models.kubernetes.node import ZONE
 from ...models.topology import (
     Amount,
     PodState,

@@ -14,7 +14,7 @@ from kubestow.cli import main
 from kubestow.commands.group import BAD_INPUT, BUG, DONE, INCOMPLETE, INTERRUPTED, UNREAD
 from kubestow.instances import catalogue, scenarios
 from kubestow.instances.dump import DUMP, DUMP_TO_FILE, resource
-from kubestow.models.kinds import KINDS
+from kubestow.models.kubernetes.kinds import KINDS
 
 
 def run(*arguments: str, **environment: str) -> str:

@@ -15,7 +15,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.trees import tree
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 NODES = [node(name, cpu="3").label(rack=name, block=name[0]) for name in ("a1", "a2", "b1")]
 

@@ -5,9 +5,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubestow.framework.index.podinfo import RequestsIndex
-from kubestow.models.base import Kept
-from kubestow.models.features import FeatureGates
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.base import Kept
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
 
 CPU = st.sampled_from(["1", "2", "500m"])

@@ -7,7 +7,7 @@ import yaml
 
 from kubestow.instances import catalogue
 from kubestow.models.errors import KubestowError
-from kubestow.models.features import KNOWN_GATES
+from kubestow.models.kubernetes.features import KNOWN_GATES
 
 NAMES = catalogue.names()
 FOLDER = catalogue.path(NAMES[0]).parent

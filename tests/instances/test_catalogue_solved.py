@@ -7,7 +7,7 @@ import pytest
 from kubestow.instances import catalogue
 from kubestow.instances.catalogue import Outcome
 from kubestow.instances.manifests import load_snapshot
-from kubestow.models.features import FeatureGates
+from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.plan import Plan
 from kubestow.solver.api import solve_both
 

@@ -9,7 +9,7 @@ from kubestow.instances import documents as documents_room
 from kubestow.instances.documents import read_documents
 from kubestow.instances.json_text import read_json
 from kubestow.models.errors import InputError
-from kubestow.models.quantity import SpelledFloat, parse_quantity
+from kubestow.models.kubernetes.quantity import SpelledFloat, parse_quantity
 
 
 def pairs(values):

@@ -12,7 +12,7 @@ import kubestow as ks
 from kubestow.instances.generators.registry import FAMILIES, generate
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import KubestowError
-from kubestow.models.quantity import parse_quantity
+from kubestow.models.kubernetes.quantity import parse_quantity
 from kubestow.planners.check.documents import check_document
 
 SEEDS = (0, 1)

@@ -7,7 +7,7 @@ import yaml
 
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import KubestowError
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.solver.api import SolveOptions, solve_both
 
 NODES = [

@@ -9,9 +9,9 @@ from kubestow.instances.documents import read_documents
 from kubestow.instances.files import read_files
 from kubestow.instances.lean import lean
 from kubestow.instances.unknown_fields import unknown_fields
-from kubestow.models.annotations import READ_ANNOTATIONS
-from kubestow.models.kinds import find_kind
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
+from kubestow.models.kubernetes.kinds import find_kind
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
 
 META = {"name": "p", "namespace": "n"}

@@ -9,7 +9,7 @@ import yaml
 
 from kubestow.instances.manifests import load_snapshot, parse_snapshot, snapshot_of
 from kubestow.models.errors import InputError
-from kubestow.models.features import FeatureGates
+from kubestow.models.kubernetes.features import FeatureGates
 
 
 def pod(name="p", namespace="default", **spec):

@@ -11,12 +11,12 @@ from kubestow.instances.dump import resource
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.missing_kinds import missing_kinds, missing_owners
 from kubestow.instances.unknown_fields import unknown_fields
-from kubestow.models.base import KubeModel
 from kubestow.models.errors import InputError
-from kubestow.models.features import FeatureGates
-from kubestow.models.kinds import KINDS, find_kind
-from kubestow.models.kube_version import KubeVersion
-from kubestow.models.upstream_fields import UNREAD_FIELDS
+from kubestow.models.kubernetes.base import KubeModel
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kinds import KINDS, find_kind
+from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.models.kubernetes.upstream_fields import UNREAD_FIELDS
 
 DATA = DATA
 

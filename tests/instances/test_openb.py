@@ -15,7 +15,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.openb import GPU_MILLI, load_openb
 from kubestow.instances.openb_options import OpenbOptions
 from kubestow.models.errors import InputError, KubestowError
-from kubestow.models.requests import in_units
+from kubestow.models.kubernetes.requests import in_units
 from kubestow.solver.api import SolveOptions, solve, solve_greedy
 
 FOLDER = DATA / "openb"

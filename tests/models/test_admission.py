@@ -1,9 +1,9 @@
 import pytest
 
-from kubestow.models.admission import PriorityClasses, admit
 from kubestow.models.errors import InputError
-from kubestow.models.pod import Pod
-from kubestow.models.scheduling import PodGroup, PriorityClass
+from kubestow.models.kubernetes.admission import PriorityClasses, admit
+from kubestow.models.kubernetes.pod import Pod
+from kubestow.models.kubernetes.scheduling import PodGroup, PriorityClass
 
 
 def priority_class(name, value, **fields):

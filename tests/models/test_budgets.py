@@ -2,10 +2,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kubestow.models.budgets import Scales, fill_status
-from kubestow.models.controllers import Deployment, ReplicaSet, StatefulSet
-from kubestow.models.pod import Pod
-from kubestow.models.policy import PodDisruptionBudget
+from kubestow.models.kubernetes.budgets import Scales, fill_status
+from kubestow.models.kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
+from kubestow.models.kubernetes.pod import Pod
+from kubestow.models.kubernetes.policy import PodDisruptionBudget
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 READY = {"type": "Ready", "status": "True"}

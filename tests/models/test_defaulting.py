@@ -1,7 +1,7 @@
 import pytest
 
-from kubestow.models.defaulting import default_pod
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.defaulting import default_pod
+from kubestow.models.kubernetes.pod import Pod
 
 
 def pod(spec, **meta):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kubestow.models.base import Kept
 from kubestow.models.errors import InputError
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.base import Kept
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
 
 CONTAINER = {"name": "c", "image": "i", "resources": {"requests": {"cpu": "1"}}}

@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubestow.models.pod import ResourceRequirements
-from kubestow.models.quantity import (
+from kubestow.models.kubernetes.pod import ResourceRequirements
+from kubestow.models.kubernetes.quantity import (
     SpelledFloat,
     format_quantity,
     milli_ceil,

@@ -3,19 +3,20 @@ from datetime import UTC, datetime, timedelta, timezone
 import pytest
 from pydantic import ValidationError
 
-from kubestow.models.affinity import PreferredSchedulingTerm
-from kubestow.models.base import parse_duration, parse_timestamp, to_kube_case
-from kubestow.models.config import (
+from kubestow.models.kubernetes.affinity import PreferredSchedulingTerm
+from kubestow.models.kubernetes.base import parse_duration, parse_timestamp, to_kube_case
+from kubestow.models.kubernetes.config import (
     KubeSchedulerConfiguration,
     NodeResourcesFitArgs,
     PluginArgs,
     PodTopologySpreadArgs,
 )
-from kubestow.models.kinds import KINDS, find_kind
-from kubestow.models.meta import KubeObject, ObjectMeta
-from kubestow.models.node import Node
-from kubestow.models.pod import Container, ContainerPort, Pod, PodSpec, Toleration
-from kubestow.models.resource_api import (
+from kubestow.models.kubernetes.kinds import KINDS, find_kind
+from kubestow.models.kubernetes.label_selectors import LabelSelector, LabelSelectorRequirement, NodeSelector
+from kubestow.models.kubernetes.meta import KubeObject, ObjectMeta
+from kubestow.models.kubernetes.node import Node
+from kubestow.models.kubernetes.pod import Container, ContainerPort, Pod, PodSpec, Toleration
+from kubestow.models.kubernetes.resource_api import (
     CapacityRequestPolicy,
     Counter,
     CounterSet,
@@ -25,9 +26,8 @@ from kubestow.models.resource_api import (
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from kubestow.models.scheduling import PodGroup, Workload
-from kubestow.models.selectors import LabelSelector, LabelSelectorRequirement, NodeSelector
-from kubestow.models.storage import CSINode, PersistentVolume
+from kubestow.models.kubernetes.scheduling import PodGroup, Workload
+from kubestow.models.kubernetes.storage import CSINode, PersistentVolume
 
 
 @pytest.mark.parametrize(

@@ -1,9 +1,9 @@
 import pytest
 
-from kubestow.models.defaulting import default_pod
-from kubestow.models.pod import Pod
-from kubestow.models.quantity import parse_quantity
-from kubestow.models.requests import (
+from kubestow.models.kubernetes.defaulting import default_pod
+from kubestow.models.kubernetes.pod import Pod
+from kubestow.models.kubernetes.quantity import parse_quantity
+from kubestow.models.kubernetes.requests import (
     counted_resource,
     in_units,
     pod_requests,

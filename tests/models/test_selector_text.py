@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubestow.models.kubernetes.label_selectors import CompiledSelector, compile_requirements, requirement
 from kubestow.models.selector_text import parse_selector
-from kubestow.models.selectors import CompiledSelector, compile_requirements, requirement
 
 LABELS = {"app": "web", "tier": "front", "cores": "16", "empty": "", "in": "notin", "example.com/a.b": "c_d"}
 

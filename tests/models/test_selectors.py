@@ -1,6 +1,11 @@
 import pytest
 
-from kubestow.models.selectors import LabelSelector, NodeSelector, NodeSelectorTerm, requirement
+from kubestow.models.kubernetes.label_selectors import (
+    LabelSelector,
+    NodeSelector,
+    NodeSelectorTerm,
+    requirement,
+)
 
 LABELS = {"app": "web", "disk": "ssd", "cores": "16", "empty": "", "name": "x"}
 

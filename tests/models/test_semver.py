@@ -1,6 +1,6 @@
 import pytest
 
-from kubestow.models.semver import parse_version
+from kubestow.models.kubernetes.semver import parse_version
 
 ORDER = [
     "0.0.0-0",

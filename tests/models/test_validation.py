@@ -3,7 +3,7 @@
 import pytest
 
 from kubestow.models.errors import InputError
-from kubestow.models.kinds import KINDS
+from kubestow.models.kubernetes.kinds import KINDS
 from kubestow.models.validation import RULES, check, creation_faults, faults, read
 from kubestow.models.validation.creation import NEW_RULES
 

@@ -24,7 +24,7 @@ from support.proof import HURRIED, check_optimal, solve_and_replay, told
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 EXHAUSTIVE = [
     *((tiny_devices, seed) for seed in range(few_or_all(80, 220))),

@@ -18,7 +18,7 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.compare import compare
 from kubestow.solver.api import solve
 from kubestow.solver.plans.objective import valuate

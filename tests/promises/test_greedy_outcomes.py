@@ -18,7 +18,7 @@ from support.strategies import tiny
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.trace import trace
-from kubestow.models.meta import Condition
+from kubestow.models.kubernetes.meta import Condition
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.plans.greedy_baseline import greedy_outcome

@@ -6,7 +6,7 @@ import pytest
 from support.device_rounds import tiny_devices
 from support.proof import check_optimal
 
-from kubestow.models.resource_api import DeviceAttribute
+from kubestow.models.kubernetes.resource_api import DeviceAttribute
 
 
 def widened(snapshot):

@@ -9,7 +9,7 @@ from support.filtering import Look
 from support.proof import check_optimal, solve_and_replay, told
 from support.sweeps import few_or_all
 
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 
 def parts(rng, name):

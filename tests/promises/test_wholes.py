@@ -24,7 +24,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.group_rules import partly_evicted
 from kubestow.framework.rules.composites import composites
 from kubestow.framework.rules.groups import groups
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Step
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import solve, solve_greedy

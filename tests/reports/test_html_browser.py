@@ -10,7 +10,7 @@ from support.devices import claim, device_class, gpu, slice_on, user
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.search_point import SearchPoint
 from kubestow.models.study import StudiedInstance, StudiedTier, Study
 from kubestow.planners.comparison.compare import compare, compared

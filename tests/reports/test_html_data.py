@@ -16,7 +16,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import InputError
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan, Stats, Tier, Unschedulable
 from kubestow.models.study import StudiedInstance, Study
 from kubestow.planners.comparison.compare import compared

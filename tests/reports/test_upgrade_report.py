@@ -5,7 +5,7 @@ import io
 import pytest
 from support.builders import cluster, node, pod
 
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.layout import show
 from kubestow.reports.upgrade import upgrade_report

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from support.builders import NOW
 
 from kubestow.framework.queue.clock import SECOND, VirtualClock
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.scenario import Scenario
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.agenda import EARLY, LATE, USUAL, Agenda

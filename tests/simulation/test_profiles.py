@@ -3,7 +3,7 @@
 import pytest
 from support.simulating import Run, scenario
 
-from kubestow.models.resource_api import ResourceClaim
+from kubestow.models.kubernetes.resource_api import ResourceClaim
 
 TEXT = """
 kind: Scenario

@@ -14,10 +14,10 @@ from copy import deepcopy
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock, Thread
 
-from kubestow.models.pod import Pod
-from kubestow.models.policy import PodDisruptionBudget
-from kubestow.models.quantity import parse_quantity
-from kubestow.models.requests import pod_requests
+from kubestow.models.kubernetes.pod import Pod
+from kubestow.models.kubernetes.policy import PodDisruptionBudget
+from kubestow.models.kubernetes.quantity import parse_quantity
+from kubestow.models.kubernetes.requests import pod_requests
 from support.patches import JSON_PATCH, TestFailed, json_patch, strategic_merge
 
 PLURALS = {

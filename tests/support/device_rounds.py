@@ -12,7 +12,7 @@ from random import Random
 
 from hypothesis import strategies as st
 
-from kubestow.models.pod import PodResourceClaim, PodResourceClaimStatus
+from kubestow.models.kubernetes.pod import PodResourceClaim, PodResourceClaimStatus
 from support.builders import FIELDS, KEYS
 from support.choices import Choices
 from support.devices import (

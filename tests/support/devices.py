@@ -13,7 +13,7 @@ attributes are the driver's.
 """
 
 from kubestow.framework.vocabulary.status import Code
-from kubestow.models.resource_api import (
+from kubestow.models.kubernetes.resource_api import (
     DeviceClass,
     DeviceTaintRule,
     ResourceClaim,

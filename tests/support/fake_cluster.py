@@ -16,7 +16,7 @@ from urllib.parse import parse_qs, urlsplit
 
 from kubestow.instances.documents import read_documents
 from kubestow.instances.files import read_files
-from kubestow.models.kinds import KINDS
+from kubestow.models.kubernetes.kinds import KINDS
 
 PLURALS = {"CSIStorageCapacity": "csistoragecapacities"}
 ELSEWHERE = (("v1", "Secret", True), ("v1", "ConfigMap", True), ("batch/v1", "CronJob", True))

@@ -11,7 +11,7 @@ from random import Random
 
 from hypothesis import strategies as st
 
-from kubestow.models.pod import PodSchedulingGroup, WorkloadReference
+from kubestow.models.kubernetes.pod import PodSchedulingGroup, WorkloadReference
 from support.builders import group, workload
 from support.choices import Choices
 from support.strategies import SMALL, Size, generate

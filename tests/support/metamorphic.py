@@ -10,7 +10,7 @@ from fractions import Fraction
 import yaml
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.quantity import parse_quantity
+from kubestow.models.kubernetes.quantity import parse_quantity
 from support.builders import NOW, manifest
 
 SCALED = ("cpu", "memory", "ephemeral-storage")

@@ -10,8 +10,8 @@ from dataclasses import replace
 from random import Random
 
 from kubestow.framework.vocabulary.default_plugins import PLUGINS as ENTRIES
-from kubestow.models.config import KubeSchedulerConfiguration
-from kubestow.models.features import KNOWN_GATES, FeatureGates
+from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
+from kubestow.models.kubernetes.features import KNOWN_GATES, FeatureGates
 from support.device_rounds import tiny_devices, tiny_mixed
 from support.group_rounds import tiny_groups
 from support.strategies import GPU, tiny

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from kubestow.framework.runs.trace import trace
 from kubestow.instances.manifests import load_snapshot
-from kubestow.models.features import FeatureGates
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from support.paths import DATA
 
 SAMPLES = {KubeVersion.V1_34: DATA / "conformance", KubeVersion.V1_36: DATA / "conformance-1.36"}

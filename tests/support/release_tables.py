@@ -8,7 +8,7 @@ Run as a module it brings them up to date:
 from kubestow.framework.vocabulary.default_plugins import PLUGINS
 from kubestow.framework.vocabulary.releases import PROPOSED_GATES, RELEASES
 from kubestow.framework.vocabulary.workload_cycles import WorkloadCycle
-from kubestow.models.features import KNOWN_GATES
+from kubestow.models.kubernetes.features import KNOWN_GATES
 from support.marked_page import command, replaced
 from support.paths import ROOT
 

@@ -4,7 +4,7 @@ The class `wait` binds a claim with its first pod, and no volume can be made for
 `csi.test` make one; `now` binds at once.
 """
 
-from kubestow.models.storage import (
+from kubestow.models.kubernetes.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,

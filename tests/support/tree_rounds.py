@@ -11,8 +11,8 @@ from random import Random
 
 from hypothesis import strategies as st
 
-from kubestow.models.kube_version import KubeVersion
-from kubestow.models.pod import PodSchedulingGroup
+from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.models.kubernetes.pod import PodSchedulingGroup
 from support.builders import composite, group
 from support.choices import Choices
 from support.group_rounds import BLOCK, RACK, ROW, TINY

@@ -11,7 +11,7 @@ from random import Random
 
 from hypothesis import strategies as st
 
-from kubestow.models.volumes import Volume
+from kubestow.models.kubernetes.volumes import Volume
 from support.builders import FIELDS
 from support.choices import Choices
 from support.storage import (

@@ -12,8 +12,8 @@ from random import Random
 
 from hypothesis import strategies as st
 
-from kubestow.models.kube_version import KubeVersion
-from kubestow.models.scheduling import WorkloadTemplateReference
+from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.models.kubernetes.scheduling import WorkloadTemplateReference
 from support.builders import budget, cluster, composite, group, node, pod, workload
 
 LEVELS = (10, 20, 30)

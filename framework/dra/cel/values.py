@@ -10,8 +10,8 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Final
 
-from ....models.quantity import parse_quantity
-from ....models.semver import Version, parse_version
+from ....models.kubernetes.quantity import parse_quantity
+from ....models.kubernetes.semver import Version, parse_version
 
 Packed = dict[str, str]
 PackedVersion = list[str]

@@ -11,7 +11,7 @@ listed in docs/deviations.md.
 from collections.abc import Callable
 from typing import Any
 
-from ...meta import KubeObject
+from ...kubernetes.meta import KubeObject
 from ..faults import Faults
 from .controllers import (
     new_daemon_set_faults,

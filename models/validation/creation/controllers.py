@@ -3,7 +3,14 @@
 Source: kubernetes pkg/apis/apps/validation, pkg/apis/batch/validation, pkg/apis/core/validation.
 """
 
-from ...controllers import DaemonSet, Deployment, Job, ReplicaSet, ReplicationController, StatefulSet
+from ...kubernetes.controllers import (
+    DaemonSet,
+    Deployment,
+    Job,
+    ReplicaSet,
+    ReplicationController,
+    StatefulSet,
+)
 from ..faults import Fault, Faults, known
 from .metadata import new_selector_faults
 from .names import label_faults

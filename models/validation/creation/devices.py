@@ -10,8 +10,8 @@ Source: kubernetes pkg/apis/resource/validation (validateResourceSliceSpec and w
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 
-from ...quantity import format_quantity, unit_ceil
-from ...resource_api import (
+from ...kubernetes.quantity import format_quantity, unit_ceil
+from ...kubernetes.resource_api import (
     CapacityRequestPolicy,
     CapacityRequestPolicyRange,
     Counter,

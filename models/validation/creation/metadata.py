@@ -6,8 +6,8 @@ pkg/apis/core/validation.
 
 from collections.abc import Sequence
 
-from ...meta import ObjectMeta, OwnerReference
-from ...selectors import LabelSelector, NodeSelector, NodeSelectorTerm
+from ...kubernetes.label_selectors import LabelSelector, NodeSelector, NodeSelectorTerm
+from ...kubernetes.meta import ObjectMeta, OwnerReference
 from ..faults import Fault, Faults
 from .names import (
     Rule,

@@ -5,7 +5,7 @@ Source: kubernetes pkg/apis/core/validation (ValidateNode, validateNodeTaints, n
 
 import re
 
-from ...node import Node
+from ...kubernetes.node import Node
 from ..faults import Fault, Faults
 from .names import label_value, qualified_name, spelled
 

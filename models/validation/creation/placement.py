@@ -5,9 +5,9 @@ Source: kubernetes pkg/apis/core/validation.
 
 from collections.abc import Mapping, Sequence
 
-from ...affinity import Affinity, NodeAffinity, PodAffinity, PodAffinityTerm
-from ...pod import PodSpec, Toleration, TopologySpreadConstraint
-from ...selectors import LabelSelector
+from ...kubernetes.affinity import Affinity, NodeAffinity, PodAffinity, PodAffinityTerm
+from ...kubernetes.label_selectors import LabelSelector
+from ...kubernetes.pod import PodSpec, Toleration, TopologySpreadConstraint
 from ..faults import Fault, Faults
 from .metadata import new_node_selector_faults, new_node_term_faults, new_selector_faults
 from .names import (

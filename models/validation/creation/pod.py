@@ -8,7 +8,7 @@ Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and what it calls).
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from ...pod import Container, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
+from ...kubernetes.pod import Container, Pod, PodResourceClaim, PodSpec, PodTemplateSpec
 from ..faults import Fault, Faults, known
 from ..resources import name_faults
 from .metadata import map_faults

@@ -3,7 +3,7 @@
 Source: kubernetes pkg/apis/policy/validation.
 """
 
-from ...policy import PodDisruptionBudget
+from ...kubernetes.policy import PodDisruptionBudget
 from ..faults import Faults
 from .metadata import new_selector_faults
 

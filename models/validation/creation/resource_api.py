@@ -5,8 +5,8 @@ Source: kubernetes pkg/apis/resource/validation.
 
 from collections.abc import Sequence
 
-from ...requests import extended_resource
-from ...resource_api import (
+from ...kubernetes.requests import extended_resource
+from ...kubernetes.resource_api import (
     DeviceClaim,
     DeviceClass,
     DeviceSubRequest,

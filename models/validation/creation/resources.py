@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from functools import lru_cache
 
-from ...pod import Container, Pod, PodSpec, ResourceRequirements
-from ...quantity import format_quantity, parse_quantity
-from ...requests import aggregate_containers, extended_resource
+from ...kubernetes.pod import Container, Pod, PodSpec, ResourceRequirements
+from ...kubernetes.quantity import format_quantity, parse_quantity
+from ...kubernetes.requests import aggregate_containers, extended_resource
 from ..faults import Fault, Faults, below
 from .names import label_name, qualified_name, spelled
 

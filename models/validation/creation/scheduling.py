@@ -6,7 +6,7 @@ object's own version, a class with the priority.
 Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-6012.
 """
 
-from ...scheduling import (
+from ...kubernetes.scheduling import (
     CompositePodGroup,
     CompositePodGroupTemplate,
     GroupSpec,

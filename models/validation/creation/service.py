@@ -5,7 +5,7 @@ Not demanded, though the API server does: ports.
 Source: kubernetes pkg/apis/core/validation (ValidateService).
 """
 
-from ...controllers import Service
+from ...kubernetes.controllers import Service
 from ..faults import Faults, known
 from .names import address, label_faults, spelled
 

@@ -7,7 +7,7 @@ Source: kubernetes pkg/apis/core/validation (validateVolumeSource, ValidatePersi
 
 import re
 
-from ...volumes import InTreeSources, ISCSIVolumeSource
+from ...kubernetes.volumes import InTreeSources, ISCSIVolumeSource
 from ..faults import Fault, Faults, required_text, within
 
 _IQN = re.compile(r"iqn\.\d{4}-\d{2}\.[a-z0-9.-]+(?::[^,;*&$|\s]+)?|(?:eui|naa)\.[0-9A-Za-z]+", re.IGNORECASE)

@@ -5,8 +5,8 @@ Not demanded, though the API server does: a source of a volume, the identity of 
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from ...quantity import format_quantity
-from ...storage import (
+from ...kubernetes.quantity import format_quantity
+from ...kubernetes.storage import (
     CSINode,
     CSIStorageCapacity,
     PersistentVolume,
@@ -15,7 +15,7 @@ from ...storage import (
     TopologySelectorTerm,
     VolumeAttachment,
 )
-from ...volumes import PersistentVolumeClaimSpec
+from ...kubernetes.volumes import PersistentVolumeClaimSpec
 from ..faults import Fault, Faults, known, required_text, unique
 from .metadata import new_node_selector_faults, new_selector_faults
 from .names import all_spelled, driver_name, object_name, qualified_name, spelled

@@ -5,7 +5,7 @@ Source: kubernetes pkg/apis/core/validation (ValidateVolumes, validateVolumeSour
 
 from collections.abc import Sequence
 
-from ...volumes import Volume
+from ...kubernetes.volumes import Volume
 from ..faults import Faults, required_text
 from .names import driver_name, label_name, spelled
 from .sources import in_tree_faults

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....models.node import ZONE
+from ....models.kubernetes.node import ZONE
 from ....models.purchases import Catalogue
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....models.node import Node
+    from ....models.kubernetes.node import Node
     from ....models.purchases import Offer
     from ....models.snapshot import Snapshot
 

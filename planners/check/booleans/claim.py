@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ....framework.dra.capacity import Amounts
     from ....framework.dra.checker_view import Id, Served, ServedDevices, Want
-    from ....models import resource_api as api
+    from ....models.kubernetes import resource_api as api
     from .model import Booleans, Linear
 
 _MOST_RESULTS = 32

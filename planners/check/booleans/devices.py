@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ....framework.dra.checker_view import Id, Served
     from ....framework.dra.index import DeviceIndex
     from ....framework.dra.state import ClaimState
-    from ....models import resource_api as api
+    from ....models.kubernetes import resource_api as api
     from .model import Booleans, Linear
 
     Counter: TypeAlias = tuple[str, ...]

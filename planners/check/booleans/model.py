@@ -15,7 +15,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.rules.eviction_limits import spared
 from ....framework.state.state import State
 from ....framework.vocabulary import names
-from ....models.volumes import InTreeSources
+from ....models.kubernetes.volumes import InTreeSources
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

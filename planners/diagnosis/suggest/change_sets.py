@@ -10,7 +10,7 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from ....models.changes import ChangeSet, Patch
-from ....models.meta import KubeObject
+from ....models.kubernetes.meta import KubeObject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

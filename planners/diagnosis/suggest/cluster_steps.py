@@ -15,9 +15,9 @@ from .step import Step
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....models.node import Node
-    from ....models.policy import PodDisruptionBudget
-    from ....models.resource_api import ResourceClaim
+    from ....models.kubernetes.node import Node
+    from ....models.kubernetes.policy import PodDisruptionBudget
+    from ....models.kubernetes.resource_api import ResourceClaim
     from ....models.snapshot import Snapshot
     from .step import Asked
 

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ....models import step_costs
-from ....models.scheduling import SchedulingConstraints
+from ....models.kubernetes.scheduling import SchedulingConstraints
 from ..why.reasons.base import on_specs
 from ..why.reasons.queue import on_group
 from .step import Step
@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.rules.groups import Group
-    from ....models.pod import PodSpec
-    from ....models.scheduling import GroupSpec
+    from ....models.kubernetes.pod import PodSpec
+    from ....models.kubernetes.scheduling import GroupSpec
     from ....models.snapshot import Snapshot
     from .step import Asked
 

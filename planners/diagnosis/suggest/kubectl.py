@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ....models.changes import Change, ChangeSet
-    from ....models.meta import KubeObject
-    from ....models.pod import Pod
-    from ....models.policy import PodDisruptionBudget
+    from ....models.kubernetes.meta import KubeObject
+    from ....models.kubernetes.pod import Pod
+    from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
 
 _CONTAINERS: Final = ("containers", "initContainers")

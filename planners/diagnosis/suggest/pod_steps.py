@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ....framework.index.podinfo import PodInfo
     from ....framework.rules.spread import SpreadConstraint
-    from ....models.pod import PodSpec, TopologySpreadConstraint
+    from ....models.kubernetes.pod import PodSpec, TopologySpreadConstraint
     from ..why.reasons import Reason
     from .step import Asked
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ....framework.index.podinfo import PodInfo
-    from ....models.pod import Container, PodSpec, ResourceRequirements
+    from ....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
     from ....models.snapshot import Snapshot
     from .step import Asked
 

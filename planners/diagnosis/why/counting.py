@@ -19,7 +19,7 @@ from ....framework.index.ports import ANY_ADDRESS, HostPort, conflict
 from ....framework.rules.budgets import budgets
 from ....framework.vocabulary import names
 from ....framework.volumes.claims import claims_of
-from ....models.selectors import requirement
+from ....models.kubernetes.label_selectors import requirement
 from .counting_pods import keeps_distance, lacks_company, spread_bounds
 
 if TYPE_CHECKING:

@@ -1,20 +1,20 @@
 """What opens a budget that allows no disruption: the least change of each field that does.
 
-Each is tried with the disruption controller's own sums (`models.budgets`).
+Each is tried with the disruption controller's own sums (`models.kubernetes.budgets`).
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....models.budgets import Scales, fill_status
 from ....models.drain import Remedy
-from ....models.policy import PodDisruptionBudgetStatus
+from ....models.kubernetes.budgets import Scales, fill_status
+from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....models.policy import PodDisruptionBudget
+    from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
 
 

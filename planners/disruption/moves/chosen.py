@@ -10,7 +10,7 @@ from ....models.errors import InputError
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ....models.selectors import CompiledSelector
+    from ....models.kubernetes.label_selectors import CompiledSelector
     from ....models.snapshot import Snapshot
 
 

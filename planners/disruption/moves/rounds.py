@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
     from ....framework.index.cluster import Cluster
     from ....framework.state.state import State
-    from ....models.config import PodTopologySpreadArgs
-    from ....models.node import Node
+    from ....models.kubernetes.config import PodTopologySpreadArgs
+    from ....models.kubernetes.node import Node
+    from ....models.kubernetes.pod import Pod
     from ....models.plan import Plan
-    from ....models.pod import Pod
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
     from .moving import Moving

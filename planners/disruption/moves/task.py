@@ -14,7 +14,7 @@ from .moving import moving
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ....models.node import Node
+    from ....models.kubernetes.node import Node
     from ....models.progress import Watch
     from ....models.snapshot import Snapshot
     from .moving import Moving

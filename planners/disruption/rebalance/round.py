@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ....framework.index.cluster import Cluster
     from ....framework.vocabulary.arrays import Ints
-    from ....models.node import Node
+    from ....models.kubernetes.node import Node
     from ....models.rebalance import MoveGoal
     from ....models.snapshot import Snapshot
 

@@ -6,7 +6,7 @@ from support.devices import allocated, claim, device_class, gpu, request, slice_
 from support.filtering import pass_over
 from support.proof import check_optimal
 
-from kubestow.models.resource_api import ResourceClaim
+from kubestow.models.kubernetes.resource_api import ResourceClaim
 
 ELSEWHERE = "UAU DynamicResources: resourceclaim not available on the node"
 READY, BROKEN = "example.com/ready", "example.com/broken"

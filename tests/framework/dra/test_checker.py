@@ -22,7 +22,7 @@ from support.devices import (
 from kubestow.framework.dra.allocation import Allocation, Result
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.devices import DeviceId
-from kubestow.models.selectors import NodeSelector
+from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 ON_A = NodeSelector.model_validate(
     {"nodeSelectorTerms": [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}]}]}

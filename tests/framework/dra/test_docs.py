@@ -5,7 +5,7 @@ from support.paths import ROOT
 
 from kubestow.framework.dra.search import MOST_STEPS
 from kubestow.framework.plugins import dynamic_resources
-from kubestow.models.features import KNOWN_GATES
+from kubestow.models.kubernetes.features import KNOWN_GATES
 
 TEXT = (ROOT / "docs" / "dra.md").read_text(encoding="utf-8")
 

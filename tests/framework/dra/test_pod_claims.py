@@ -8,7 +8,7 @@ from support.filtering import Look, written
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
 from kubestow.framework.plugins.dynamic_resources import DynamicResources
-from kubestow.models.config import PluginArgs
+from kubestow.models.kubernetes.config import PluginArgs
 
 
 def waits(*objects):

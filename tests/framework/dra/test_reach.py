@@ -7,7 +7,7 @@ from support.builders import cluster, node
 from support.devices import gpu, slice_
 
 from kubestow.framework.dra.checker_view import Reach, ServedDevices, _sees
-from kubestow.models.selectors import NodeSelector
+from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 NAMES = ["a", "b", "c"]
 ZONES = ["z1", "z2"]

@@ -35,7 +35,7 @@ from kubestow.framework.dra.index import device_index
 from kubestow.framework.dra.search import Manner, allocate
 from kubestow.framework.state.state import State
 from kubestow.framework.vocabulary.status import Code
-from kubestow.models.selectors import NodeSelector
+from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 ON_A = NodeSelector.model_validate(
     {"nodeSelectorTerms": [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}]}]}

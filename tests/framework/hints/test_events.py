@@ -15,7 +15,7 @@ from kubestow.framework.events.events import (
     Resource,
     matches,
 )
-from kubestow.models.storage import StorageClass
+from kubestow.models.kubernetes.storage import StorageClass
 
 N = node("n", cpu="4")
 P = pod("p")

@@ -4,7 +4,7 @@ import pytest
 from support.builders import node, pod
 from support.changing import Queue, hint
 
-from kubestow.models.controllers import Service
+from kubestow.models.kubernetes.controllers import Service
 
 QUEUE, SKIP = "Queue", "QueueSkip"
 WEB = pod("other").label(app="web").on("n")

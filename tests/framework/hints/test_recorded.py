@@ -11,9 +11,9 @@ from kubestow.framework.hints.verdicts import judge
 from kubestow.framework.vocabulary.releases import RELEASES
 from kubestow.instances.files import read_files
 from kubestow.instances.recordings import read_cases
-from kubestow.models.config import ARGUMENTS, PluginArgs
-from kubestow.models.features import FeatureGates
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.config import ARGUMENTS, PluginArgs
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 DATA = DATA / "queue"
 OF_1_34 = RELEASES[KubeVersion.V1_34].plugins

@@ -4,9 +4,15 @@ import pytest
 from support.builders import node, pod
 from support.changing import Queue, hint
 
-from kubestow.models.resource_api import ResourceClaim, ResourceSlice
-from kubestow.models.storage import CSIDriver, CSINode, CSIStorageCapacity, PersistentVolume, VolumeAttachment
-from kubestow.models.storage import PersistentVolumeClaim as Claim
+from kubestow.models.kubernetes.resource_api import ResourceClaim, ResourceSlice
+from kubestow.models.kubernetes.storage import (
+    CSIDriver,
+    CSINode,
+    CSIStorageCapacity,
+    PersistentVolume,
+    VolumeAttachment,
+)
+from kubestow.models.kubernetes.storage import PersistentVolumeClaim as Claim
 
 QUEUE, SKIP = "Queue", "QueueSkip"
 ZONE = "topology.kubernetes.io/zone"

@@ -3,7 +3,7 @@ from support.filtering import Look
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.plugins.node_name import REASON, NodeName
-from kubestow.models.config import PluginArgs
+from kubestow.models.kubernetes.config import PluginArgs
 
 
 def test_a_pod_that_names_no_node_may_go_anywhere():

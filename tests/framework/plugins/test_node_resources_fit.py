@@ -3,8 +3,8 @@ from support.builders import node, pod
 from support.filtering import Look, pass_over, profile
 
 from kubestow.framework.plugins.node_resources_fit import shape_table
-from kubestow.models.config import UtilizationShapePoint
 from kubestow.models.errors import KubestowError
+from kubestow.models.kubernetes.config import UtilizationShapePoint
 
 GPU = "example.com/gpu"
 

@@ -6,7 +6,7 @@ from support.filtering import Look, pass_over, profile
 
 from kubestow.framework.plugins import pod_topology_spread
 from kubestow.framework.rules.spread import hard_constraints, soft_constraints
-from kubestow.models.controllers import ReplicaSet, Service
+from kubestow.models.kubernetes.controllers import ReplicaSet, Service
 
 SKEWED = "U PodTopologySpread: node(s) didn't match pod topology spread constraints"
 UNLABELLED = (

@@ -3,7 +3,7 @@ from support.builders import node, pod
 from support.filtering import Look, pass_over
 from support.storage import MAKE, NOW, WAIT, bound, claim, csi_driver, csi_node, free, storage_class, volume
 
-from kubestow.models.storage import PersistentVolume
+from kubestow.models.kubernetes.storage import PersistentVolume
 
 UAU = "UAU VolumeBinding: "
 FAR = UAU + "node(s) didn't match PersistentVolume's node affinity"

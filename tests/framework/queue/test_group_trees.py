@@ -12,8 +12,8 @@ from kubestow.framework.index.group_names import GroupName, TreeName
 from kubestow.framework.queue.clock import VirtualClock
 from kubestow.framework.queue.handlers import EventHandlers
 from kubestow.framework.queue.scheduling_queue import SchedulingQueue
-from kubestow.models.features import FeatureGates
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.simulation.snapshots import objects_of
 
 

@@ -14,8 +14,8 @@ from kubestow.framework.queue.requeue import Judge
 from kubestow.framework.queue.unschedulable import UnschedulablePods
 from kubestow.framework.vocabulary.profile import profiles_of
 from kubestow.framework.vocabulary.releases import RELEASES
-from kubestow.models.features import FeatureGates
-from kubestow.models.kube_version import DEFAULT_KUBE_VERSION
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 
 
 def copies(builder, count):

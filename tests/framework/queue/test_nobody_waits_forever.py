@@ -17,8 +17,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.queue.clock import SECOND
 from kubestow.framework.state.state import State
-from kubestow.models.node import Node
-from kubestow.models.pod import Pod
+from kubestow.models.kubernetes.node import Node
+from kubestow.models.kubernetes.pod import Pod
 
 WISHES = {
     "nothing": lambda p: p.label(app="web"),

@@ -4,7 +4,7 @@ import pytest
 from support.builders import node, pod
 from support.changing import Queue, with_uid
 
-from kubestow.models.resource_api import ResourceClaim
+from kubestow.models.kubernetes.resource_api import ResourceClaim
 
 HELP = node("n", cpu="8")
 

@@ -5,7 +5,7 @@ from support.grouped import Grouped
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.eviction_units import preemptor_nodes
 from kubestow.framework.rules.groups import OFF_KEY, group_of, pinned_domains
-from kubestow.models.scheduling import PodGroup, Workload
+from kubestow.models.kubernetes.scheduling import PodGroup, Workload
 
 NODES = [node("a").label(rack="r1"), node("b").label(rack="r2"), node("c")]
 GANG = {"name": "half", "policy": {"gang": {"minCount": 2}}}

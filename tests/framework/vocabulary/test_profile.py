@@ -13,10 +13,10 @@ from kubestow.framework.vocabulary.default_plugins import (
 )
 from kubestow.framework.vocabulary.profile import expand
 from kubestow.framework.vocabulary.releases import RELEASES
-from kubestow.models.config import KubeSchedulerConfiguration
 from kubestow.models.errors import KubestowError
-from kubestow.models.features import FeatureGates
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
+from kubestow.models.kubernetes.features import FeatureGates
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 FILTERS = [
     "NodeUnschedulable",

@@ -6,8 +6,8 @@ from support.release_tables import PAGE, RULES, current
 
 from kubestow.framework.vocabulary.default_plugins import PLUGINS
 from kubestow.framework.vocabulary.releases import PROPOSED_GATES, RELEASES, Release
-from kubestow.models.features import KNOWN_GATES, SINCE, FeatureGates
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.features import KNOWN_GATES, SINCE, FeatureGates
+from kubestow.models.kubernetes.kube_version import KubeVersion
 
 
 def test_the_page_is_current():

@@ -4,7 +4,7 @@ import pytest
 from support.storage import volume
 
 from kubestow.framework.volumes.migration import handle_of, plugin_of, translated_affinity
-from kubestow.models.storage import PersistentVolumeSpec
+from kubestow.models.kubernetes.storage import PersistentVolumeSpec
 
 ZONE, REGION = "topology.kubernetes.io/zone", "topology.kubernetes.io/region"
 OLD_ZONE, OLD_REGION = "failure-domain.beta.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/region"

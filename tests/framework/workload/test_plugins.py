@@ -8,7 +8,7 @@ from kubestow.framework.workload.devices import free_devices
 from kubestow.framework.workload.pod_count import PlacementPodCountScorer
 from kubestow.framework.workload.prefilter import Room
 from kubestow.framework.workload.scores import NodeResourcesFitOfPlacement, PodGroupPodsCount
-from kubestow.models.config import CPU_AND_MEMORY
+from kubestow.models.kubernetes.config import CPU_AND_MEMORY
 
 #   r1          r2       r3     lost
 #   a 4  b 4    c 6      d 1    8 cpu, no rack

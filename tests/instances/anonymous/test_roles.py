@@ -7,8 +7,8 @@ from kubestow.framework.volumes import migration
 from kubestow.instances.anonymous.roles import _ROLES, holds_text, role_of
 from kubestow.instances.anonymous.texts import KNOWN_DRIVERS, well_known
 from kubestow.instances.anonymous.walk import fields_of
-from kubestow.models.config import ARGUMENTS
-from kubestow.models.kinds import KINDS
+from kubestow.models.kubernetes.config import ARGUMENTS
+from kubestow.models.kubernetes.kinds import KINDS
 
 
 def parts_of(annotation):

@@ -18,7 +18,7 @@ from support.volume_rounds import tiny_volumes
 from support.why_rounds import OPTIONS
 
 from kubestow.framework.build import build_cluster
-from kubestow.models.resource_api import ResourceClaim
+from kubestow.models.kubernetes.resource_api import ResourceClaim
 from kubestow.planners.check.booleans.resolve import solved_again
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MOST_NODES

@@ -3,7 +3,7 @@
 import pytest
 from support.builders import cluster, node, pod
 
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade
 
 # 1.34 scores how even a node is with the pod, 1.36 how much evener the pod makes it.

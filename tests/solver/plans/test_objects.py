@@ -9,8 +9,8 @@ from support.devices import alternative, claim, device_class, first_of, gpu, req
 from support.rows import high
 
 from kubestow.framework.build import build_cluster
+from kubestow.models.kubernetes.resource_api import DeviceClass, ResourceClaim
 from kubestow.models.plan import Step, asked
-from kubestow.models.resource_api import DeviceClass, ResourceClaim
 from kubestow.solver.api import solve_both
 from kubestow.solver.plans.replay import ReplayFailure, replay
 

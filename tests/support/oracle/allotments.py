@@ -14,7 +14,7 @@ from kubestow.framework.dra.capacity import capacities, taken
 from kubestow.framework.dra.checker import Checker, NewAllocation
 from kubestow.framework.dra.extended import claim_for, mapped_resources, offered, requested
 from kubestow.framework.dra.index import device_index
-from kubestow.models.quantity import format_quantity
+from kubestow.models.kubernetes.quantity import format_quantity
 
 
 class Allotments:

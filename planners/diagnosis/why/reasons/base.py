@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from .....framework.index.cluster import Cluster
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.groups import Group
-    from .....models.pod import Pod, PodSpec
+    from .....models.kubernetes.pod import Pod, PodSpec
     from .....models.snapshot import Snapshot
 
 Lift = Callable[["Snapshot"], "Snapshot"]

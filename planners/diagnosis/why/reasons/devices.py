@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 
 from .....framework.dra.pod_claims import ClaimProblem, PodClaims
 from .....framework.vocabulary import names
-from .....models.resource_api import DeviceToleration
+from .....models.kubernetes.resource_api import DeviceToleration
 from .base import Reason, filters, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodSpec
-    from .....models.resource_api import (
+    from .....models.kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodSpec
+    from .....models.kubernetes.resource_api import (
         DeviceClaim,
         DeviceConstraint,
         DeviceRequest,

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.pod import Pod
+    from .....models.kubernetes.pod import Pod
     from .....models.snapshot import Snapshot
     from .base import Subject
 

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Any
 from .....framework.index.missing import condition
 from .....framework.index.taints import HARD_EFFECTS, tolerates
 from .....framework.vocabulary import names
-from .....models.node import Taint
-from .....models.pod import Toleration
-from .....models.selectors import requirement
+from .....models.kubernetes.label_selectors import requirement
+from .....models.kubernetes.node import Taint
+from .....models.kubernetes.pod import Toleration
 from .base import Reason, filters, listed, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.pod import PodSpec
-    from .....models.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+    from .....models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+    from .....models.kubernetes.pod import PodSpec
     from .base import Subject
 
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"

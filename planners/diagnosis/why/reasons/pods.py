@@ -9,7 +9,7 @@ from .....framework.index.affinity import parse_term
 from .....framework.index.missing import selected
 from .....framework.rules.spread import constraints_of, hard_constraints
 from .....framework.vocabulary import names
-from .....models.pod import TopologySpreadConstraint
+from .....models.kubernetes.pod import TopologySpreadConstraint
 from .base import Reason, filters, listed, on_pods, on_specs
 
 if TYPE_CHECKING:
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.spread import SpreadConstraint
-    from .....models.affinity import PodAffinityTerm
-    from .....models.pod import Pod, PodSpec
+    from .....models.kubernetes.affinity import PodAffinityTerm
+    from .....models.kubernetes.pod import Pod, PodSpec
     from .base import Subject
 
 _SOFT = TopologySpreadConstraint(

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from .....framework.index.group_names import group_name
 from .....framework.rules.groups import TOO_FEW
 from .....framework.rules.hierarchy import QUORUM, groups_needed, hierarchy
-from .....models.scheduling import BasicPolicy, SchedulingConstraints, SchedulingPolicy
+from .....models.kubernetes.scheduling import BasicPolicy, SchedulingConstraints, SchedulingPolicy
 from .base import Reason, on_specs
 
 if TYPE_CHECKING:
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.groups import Group
-    from .....models.pod import PodSchedulingGate, PodSpec
-    from .....models.scheduling import GroupSpec
+    from .....models.kubernetes.pod import PodSchedulingGate, PodSpec
+    from .....models.kubernetes.scheduling import GroupSpec
     from .....models.snapshot import Snapshot
     from .base import Subject
 

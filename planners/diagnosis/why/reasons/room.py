@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.node import Node
-    from .....models.pod import Container, PodSpec, ResourceRequirements
+    from .....models.kubernetes.node import Node
+    from .....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
     from .....models.snapshot import Snapshot
     from .base import Subject
 

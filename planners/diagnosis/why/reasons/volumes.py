@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.pod import PodSpec
+    from .....models.kubernetes.pod import PodSpec
+    from .....models.kubernetes.storage import CSINode, PersistentVolume, PersistentVolumeClaim
+    from .....models.kubernetes.volumes import Volume
     from .....models.snapshot import Snapshot
-    from .....models.storage import CSINode, PersistentVolume, PersistentVolumeClaim
-    from .....models.volumes import Volume
     from .base import Subject
 
 _PLUGINS = (names.VOLUME_RESTRICTIONS, names.NODE_VOLUME_LIMITS, names.VOLUME_BINDING, names.VOLUME_ZONE)

@@ -14,7 +14,7 @@ from support.why_rounds import OPTIONS, asked_group, asked_round, faults
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
-from kubestow.models.kube_version import KubeVersion
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.check.answers import check_answer
 from kubestow.planners.check.exhaustive import MOST_NODES
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable

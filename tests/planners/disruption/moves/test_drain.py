@@ -11,8 +11,8 @@ from support.storage import volume
 
 from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.drain import Shortage
+from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.moves import MoveOptions
-from kubestow.models.policy import PodDisruptionBudget
 from kubestow.models.progress import unwatched
 from kubestow.models.recount import counted_anew
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain

@@ -5,9 +5,9 @@ from typing import Any, ClassVar
 from pydantic import Field, model_validator
 
 from .base import Bool, Int32, KubeModel, StringMap, Texts, shared
+from .label_selectors import LabelSelector, NodeSelector
 from .meta import KubeObject
 from .quantity import AmountField, QuantityField
-from .selectors import LabelSelector, NodeSelector
 from .volumes import InTreeSources, PersistentVolumeClaimSpec
 
 

@@ -5,8 +5,8 @@ from typing import Annotated, Any
 from pydantic import Field, PlainValidator
 
 from .base import Int32, Int64, KubeModel, Timestamp, shared
+from .label_selectors import LabelSelector
 from .meta import KubeObject
-from .selectors import LabelSelector
 
 
 def _int_or_text(value: Any) -> int | str:

@@ -6,7 +6,7 @@ Sources: kubernetes plugin/pkg/admission/priority; KEP-4664 for the guard.
 from collections.abc import Iterable
 from typing import Any, TypeVar
 
-from .errors import InputError
+from ..errors import InputError
 from .pod import Pod
 from .scheduling import CompositePodGroup, PodGroup, PriorityClass
 

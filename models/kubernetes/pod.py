@@ -7,9 +7,9 @@ from pydantic import Field
 
 from .affinity import Affinity
 from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, kept_once, shared
+from .label_selectors import LabelSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import AmountField
-from .selectors import LabelSelector
 from .volumes import Volume
 
 Protocol = Literal["TCP", "UDP", "SCTP"]

@@ -5,9 +5,9 @@ from typing import Any, ClassVar
 from pydantic import Field, model_validator
 
 from .base import Bool, Int32, KubeModel, StringMap, Texts, shared
+from .label_selectors import LabelSelector
 from .meta import ObjectMeta
 from .quantity import AmountField
-from .selectors import LabelSelector
 
 
 class VolumeResources(KubeModel):

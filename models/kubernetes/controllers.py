@@ -5,10 +5,10 @@ from typing import ClassVar
 from pydantic import Field
 
 from .base import Bool, Int32, KubeModel, StringMap, shared
+from .label_selectors import LabelSelector
 from .meta import Condition, KubeObject
 from .pod import PodTemplateSpec
 from .policy import IntOrText
-from .selectors import LabelSelector
 from .storage import PersistentVolumeClaim
 
 

@@ -13,10 +13,10 @@ from typing import Annotated, Any, ClassVar, Literal
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from .base import Bool, Int64, KubeModel, Texts, Timestamp, shared
+from .label_selectors import NodeSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import QuantityField
 from .resource_v1beta1 import is_v1beta1, lower_flat_requests
-from .selectors import NodeSelector
 
 AllocationMode = Literal["ExactCount", "All"]
 DeviceTaintEffect = Literal["None", "NoSchedule", "NoExecute"]

@@ -1,7 +1,7 @@
 """Affinities: which nodes a pod wants, and beside which pods."""
 
 from .base import Int32, KubeModel, Texts, shared
-from .selectors import LabelSelector, NodeSelector, NodeSelectorTerm
+from .label_selectors import LabelSelector, NodeSelector, NodeSelectorTerm
 
 
 class PreferredSchedulingTerm(KubeModel):

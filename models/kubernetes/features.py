@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from .errors import KubestowError
+from ..errors import KubestowError
 from .kube_version import KubeVersion
 
 KNOWN_GATES: Mapping[str, str] = MappingProxyType(

@@ -11,9 +11,9 @@ from fractions import Fraction
 from typing import Any, Literal
 
 from .affinity import Affinity, PodAffinity, PodAffinityTerm
+from .label_selectors import LabelSelector, LabelSelectorRequirement
 from .pod import Container, Pod, PodSpec, ResourceRequirements
 from .requests import aggregate_containers, pod_level_resource
-from .selectors import LabelSelector, LabelSelectorRequirement
 
 
 def default_pod(pod: Pod) -> Pod:

@@ -1,0 +1,1 @@
+"""Kubernetes API objects and the values that they contain."""
