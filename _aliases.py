@@ -55,6 +55,12 @@ MOVED: Final[dict[str, str]] = {
     "models.admission": "models.kubernetes.admission",
     "models.defaulting": "models.kubernetes.defaulting",
     "models.budgets": "models.kubernetes.budgets",
+    "models.daemons": "models.lifecycle.daemons",
+    "models.leaving": "models.lifecycle.leaving",
+    "models.recount": "models.lifecycle.recount",
+    "models.recreated": "models.lifecycle.recreated",
+    "models.remade": "models.lifecycle.remade",
+    "models.surplus": "models.lifecycle.surplus",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

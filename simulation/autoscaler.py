@@ -15,11 +15,11 @@ from functools import partial
 
 import numpy as np
 
-from ..models.daemons import is_daemon
 from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
+from ..models.lifecycle.daemons import is_daemon
 from ..models.scenario import Autoscaler as Settings
 from ..models.scenario import NodeGroup
 from .agenda import EARLY

@@ -14,7 +14,7 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
-from ..models.surplus import ordinal_of, who_goes_first
+from ..models.lifecycle.surplus import ordinal_of, who_goes_first
 from .agenda import LATE
 from .disruptions import Disruptions
 from .offspring import Key, Offspring, owned_by

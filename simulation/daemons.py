@@ -14,7 +14,6 @@ from typing import Final
 
 from ..framework.index.taints import first_untolerated
 from ..framework.queue.node_check import selects
-from ..models.daemons import node_meant
 from ..models.kubernetes.affinity import Affinity, NodeAffinity
 from ..models.kubernetes.controllers import DaemonSet
 from ..models.kubernetes.defaulting import default_pod
@@ -23,6 +22,7 @@ from ..models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequir
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, Toleration, TolerationEffect
+from ..models.lifecycle.daemons import node_meant
 from ..models.scenario import Put, Scenario
 from .agenda import LATE
 from .disruptions import Disruptions

@@ -4,7 +4,7 @@ Source: kubectl drain.
 """
 
 from ..framework.events.changes import identity
-from ..models.daemons import is_daemon
+from ..models.lifecycle.daemons import is_daemon
 from .agenda import USUAL
 from .disruptions import Disruptions, EvictionResponse
 from .world import World

@@ -12,8 +12,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal
 
-from ...models.daemons import is_daemon, is_mirror
 from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from ...models.lifecycle.daemons import is_daemon, is_mirror
 from .eviction_budgets import covering
 from .eviction_units import unit_group
 

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...models.lifecycle.recreated import with_replacements
 from ...models.moves import MoveOptions
-from ...models.recreated import with_replacements
 from ..build import build_cluster
 from ..cycle.runtime import framework_for
 from ..rules.budgets import budgets_of

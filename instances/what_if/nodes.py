@@ -13,10 +13,10 @@ from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.changes import LIKE, AddNodes, Changed, CordonNode, RemoveNode, ZoneDown
-from ...models.daemons import is_daemon, node_meant
 from ...models.errors import KubestowError
 from ...models.kubernetes.node import Node, NodeSpec
-from ...models.leaving import fate_of, without_pods
+from ...models.lifecycle.daemons import is_daemon, node_meant
+from ...models.lifecycle.leaving import fate_of, without_pods
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator

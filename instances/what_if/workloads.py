@@ -17,8 +17,8 @@ from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, Statef
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import PersistentVolumeClaim
-from ...models.leaving import without_pods
-from ...models.surplus import ordinal_of, who_goes_first
+from ...models.lifecycle.leaving import without_pods
+from ...models.lifecycle.surplus import ordinal_of, who_goes_first
 from ...models.validation import title
 from ..crowds import MOST_PODS
 from ..expand import expand_workload

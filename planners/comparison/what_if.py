@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from ...models.errors import is_interrupt
 from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.requests import in_units, pod_requests
+from ...models.lifecycle.recount import counted_anew
 from ...models.progress import unwatched
-from ...models.recount import counted_anew
 from ...models.tiers import importance
 from ...models.what_if import MadeAgain, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
 from ...simulation.daemons import daemons_on

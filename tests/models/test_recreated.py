@@ -5,7 +5,7 @@ from support.devices import claim as device_claim
 from support.devices import template, user
 from support.storage import claim as volume_claim
 
-from kubestow.models.recreated import recreated, with_replacements
+from kubestow.models.lifecycle.recreated import recreated, with_replacements
 
 RUNNING = (
     pod("p")

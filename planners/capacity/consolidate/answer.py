@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ....models import tiers
 from ....models.changes import RemoveNode
 from ....models.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
-from ....models.daemons import is_daemon
+from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
 from ....models.progress import unwatched
 from ....models.provision import BoughtNodes, PurchaseTier

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ....framework.build import build_cluster
 from ....framework.rules.movable import Movable, movable
+from ....models.lifecycle.recreated import with_replacements
 from ....models.progress import Watch, unwatched
-from ....models.recreated import with_replacements
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ....framework.vocabulary import names
 from ....models.eviction_limits import EvictionLimits
-from ....models.leaving import without_pods
+from ....models.lifecycle.leaving import without_pods
 from ....models.tiers import scheduled
 from ....solver.api import solve_round
 

@@ -22,7 +22,7 @@ from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.anonymous.words import CATEGORIES, Words
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.instances.raw_objects import raw_objects
-from kubestow.models.daemons import is_mirror
+from kubestow.models.lifecycle.daemons import is_mirror
 from kubestow.solver.api import solve, solve_greedy_round
 
 PUBLIC = {"default", "kube-system", "default-scheduler", "metadata.name", "pods", "podgroups", "v1", "List"}

@@ -9,8 +9,8 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.measures.group_rules import nodes_for_member
 from kubestow.framework.rules.movable import movable
 from kubestow.framework.state.state import State
+from kubestow.models.lifecycle.recreated import with_replacements
 from kubestow.models.moves import MoveOptions
-from kubestow.models.recreated import with_replacements
 
 
 class Oracle:

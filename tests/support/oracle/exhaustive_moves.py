@@ -18,7 +18,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.measures.group_rules import faults_of_groups, nodes_for_member
 from kubestow.framework.rules.eviction_budgets import charged
 from kubestow.framework.state.state import State
-from kubestow.models.daemons import is_daemon, is_mirror
+from kubestow.models.lifecycle.daemons import is_daemon, is_mirror
 
 STAYS, MARKED, AWAY = "stays", "marked", "away"
 

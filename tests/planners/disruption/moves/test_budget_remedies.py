@@ -4,7 +4,7 @@ import pytest
 from support.builders import cluster, node, pod
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.models.recount import counted_anew
+from kubestow.models.lifecycle.recount import counted_anew
 from kubestow.planners.disruption.moves.budget_remedies import remedies
 
 WEB = pod("web").label(app="web").owned().on("a")

@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from .kubernetes.annotations import MIRROR
-from .kubernetes.pod import Pod
+from ..kubernetes.annotations import MIRROR
+from ..kubernetes.pod import Pod
 
 _NAME: Final = "metadata.name"
 

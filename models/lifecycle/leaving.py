@@ -12,18 +12,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
+from ..kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from ..kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
+from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
-from .kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
-from .kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
-from .kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .remade import made_again
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from .kubernetes.meta import KubeObject
-    from .kubernetes.pod import Pod
-    from .snapshot import Snapshot
+    from ..kubernetes.meta import KubeObject
+    from ..kubernetes.pod import Pod
+    from ..snapshot import Snapshot
 
 _OF_BOUND: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
 

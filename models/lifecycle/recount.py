@@ -9,10 +9,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from .kubernetes.budgets import Scales, fill_status
-from .kubernetes.pod import Pod
-from .kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
-from .snapshot import Snapshot
+from ..kubernetes.budgets import Scales, fill_status
+from ..kubernetes.pod import Pod
+from ..kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
+from ..snapshot import Snapshot
 
 
 def counted_anew(before: Snapshot, after: Snapshot) -> Snapshot:

@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from .kubernetes.pod import Pod, PodStatus
+from ..kubernetes.pod import Pod, PodStatus
 
 
 def made_again(pod: Pod, now: datetime) -> Pod:

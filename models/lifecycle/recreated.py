@@ -13,18 +13,18 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 from uuid import NAMESPACE_URL, uuid5
 
-from .kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
-from .kubernetes.meta import ObjectMeta, OwnerReference
-from .kubernetes.pod import Pod, PodResourceClaimStatus, PodStatus
-from .kubernetes.resource_api import ResourceClaim
-from .kubernetes.storage import PersistentVolumeClaim
+from ..kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from ..kubernetes.meta import ObjectMeta, OwnerReference
+from ..kubernetes.pod import Pod, PodResourceClaimStatus, PodStatus
+from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.storage import PersistentVolumeClaim
 from .remade import made_again
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
     from datetime import datetime
 
-    from .snapshot import Snapshot
+    from ..snapshot import Snapshot
 
 _SUFFIX: Final = "-moved"
 

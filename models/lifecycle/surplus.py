@@ -3,7 +3,7 @@
 Source: kubernetes pkg/controller/controller_utils.go (ActivePods).
 """
 
-from .kubernetes.pod import Pod
+from ..kubernetes.pod import Pod
 
 
 def who_goes_first(pod: Pod) -> tuple[bool, bool, float]:

@@ -1,0 +1,1 @@
+"""How controllers create, recreate and remove pods."""
