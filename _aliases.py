@@ -61,6 +61,15 @@ MOVED: Final[dict[str, str]] = {
     "models.recreated": "models.lifecycle.recreated",
     "models.remade": "models.lifecycle.remade",
     "models.surplus": "models.lifecycle.surplus",
+    "models.changes": "models.inputs.changes",
+    "models.generator": "models.inputs.generator",
+    "models.purchases": "models.inputs.purchases",
+    "models.recordings": "models.inputs.recordings",
+    "models.scenario": "models.inputs.scenario",
+    "models.step_costs": "models.inputs.step_costs",
+    "models.study_file": "models.inputs.study_file",
+    "models.suite": "models.inputs.suite",
+    "models.template": "models.inputs.template",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -169,7 +169,7 @@ def provision(
     """
     from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
-    from ..models.purchases import MOST_OF_ALL, in_millionths
+    from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
 
     listed("node_groups", node_groups)

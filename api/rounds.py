@@ -116,8 +116,8 @@ def fit(
         Whether pods that wait are left out.
     """
     from ..instances.template import load_template, template_of
+    from ..models.inputs.template import Template
     from ..models.kubernetes.admission import PriorityClasses
-    from ..models.template import Template
     from ..planners.capacity.fit import FitOptions
     from ..planners.capacity.fit import fit as fit_copies
 

@@ -7,8 +7,8 @@ from kubestow.instances.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
+from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.kubernetes.node import ZONE
-from kubestow.models.purchases import Catalogue
 from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.solver.options import SolveOptions
 

@@ -10,7 +10,7 @@ from typing import Any
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.file import load_catalogue, read_catalogue
 from kubestow.instances.what_if.apply import changed_by
-from kubestow.models.purchases import Catalogue
+from kubestow.models.inputs.purchases import Catalogue
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.solver.options import SolveOptions

@@ -5,8 +5,8 @@ from functools import partial
 from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
+from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Kind, Scenario, TimedEvent
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.scenario import SECOND, Arrivals, Cordon, Kind, Scenario, TimedEvent
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.engine import Simulation
 from kubestow.solver.api import load_solver

@@ -138,7 +138,7 @@ def _moves(choices: dict[str, Any], group_label: str, *, consolidate: bool) -> M
 
 
 def _price(text: str) -> int:
-    from ..models.purchases import MOST_OF_ALL, in_millionths
+    from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
 
     try:
         return in_millionths(text, MOST_OF_ALL)

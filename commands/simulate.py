@@ -22,8 +22,8 @@ from .voice import is_quiet
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
+    from ..models.inputs.scenario import Scenario
     from ..models.kubernetes.kube_version import KubeVersion
-    from ..models.scenario import Scenario
     from ..reports.output_file import OutputFile
     from ..simulation.engine import Simulation
 
@@ -128,7 +128,7 @@ def simulate(
 def _notes_of(scenario: Scenario) -> list[str]:
     """Return the notes about a scenario's cluster; objects that events add later are not missing."""
     from ..instances.missing_kinds import OWNERS, missing_kinds, missing_owners
-    from ..models.scenario import Put
+    from ..models.inputs.scenario import Put
 
     snapshot = scenario.snapshot
     puts = (event.action for event in scenario.events if isinstance(event.action, Put))

@@ -96,7 +96,7 @@ def suggest(
     from ..instances.node_groups.templates import load_templates
     from ..instances.step_costs import load_costs
     from ..instances.what_if.apply import changed_by
-    from ..models.step_costs import StepCosts
+    from ..models.inputs.step_costs import StepCosts
     from ..planners.diagnosis.suggest.question import suggest as find
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
     from ..reports.suggest import suggest_report

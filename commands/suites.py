@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem
 
+    from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
     from ..models.regress import Regression, TimedInstance, Timing
     from ..models.study import StudiedInstance
-    from ..models.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
     from ..studies.regress.rounds import SolvedSuite
     from ..studies.regress.timing import Installed
 

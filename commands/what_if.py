@@ -27,7 +27,7 @@ from .voice import is_verbose, news, progress_told
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ..models.changes import ChangeSet
+    from ..models.inputs.changes import ChangeSet
 
 _FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 _FILES: Final = ("scenario", "node_groups", "profile")

@@ -6,12 +6,12 @@ from pathlib import Path
 from typing import Any, Final, get_args
 
 from ..models.errors import InputError
+from ..models.inputs.recordings import HintCase, Operation, Step, Timeline
 from ..models.kubernetes.base import parse_timestamp
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.kubernetes.kinds import find_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from ..models.recordings import HintCase, Operation, Step, Timeline
 from ..models.validation import read
 from .clock import DEFAULT_START, EPOCH, Clock
 from .documents import read_documents

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, get_args
 
+from ..models.inputs.scenario import Autoscaler, Expander, NodeGroup
 from ..models.kubernetes.node import ZONE, Node
-from ..models.scenario import Autoscaler, Expander, NodeGroup
 from .one_object import object_in
 
 if TYPE_CHECKING:

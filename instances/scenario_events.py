@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..models.kubernetes.kinds import KINDS
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.node import ZONE
-from ..models.kubernetes.pod import Pod
-from ..models.scenario import (
+from ..models.inputs.scenario import (
     SECOND,
     Action,
     Arrivals,
@@ -22,6 +18,10 @@ from ..models.scenario import (
     TimedEvent,
     Zone,
 )
+from ..models.kubernetes.kinds import KINDS
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import ZONE
+from ..models.kubernetes.pod import Pod
 from .crowds import MOST_PODS, pods_of
 from .one_object import object_in
 

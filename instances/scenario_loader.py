@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ..models.errors import KubestowError
+from ..models.inputs.scenario import SECOND, Pace, Scenario
 from ..models.kubernetes.base import parse_timestamp
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.kubernetes.features import FeatureGates
-from ..models.scenario import SECOND, Pace, Scenario
 from ..models.validation import check, read
 from .clock import DEFAULT_START, EPOCH
 from .crowds import refuse_crowds

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Sequence
 
+from ..models.inputs.scenario import Autoscaler, Cordon, Drain, Put, TimedEvent, Zone
 from ..models.kubernetes.node import Node
-from ..models.scenario import Autoscaler, Cordon, Drain, Put, TimedEvent, Zone
 from ..models.snapshot import Snapshot
 from .scenario_reader import Section
 

@@ -5,8 +5,8 @@ from math import isfinite
 from typing import Any, Final, TypeVar
 
 from ..models.errors import InputError
+from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration
-from ..models.scenario import SECOND
 
 T = TypeVar("T")
 

@@ -10,10 +10,10 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ..models.errors import InputError
+from ..models.inputs.scenario import SECOND, Delete, Put, TimedEvent
 from ..models.kubernetes.annotations import RUNS_FOR
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from ..models.scenario import SECOND, Delete, Put, TimedEvent
 from ..models.validation import title
 from .crowds import MOST_PODS, pods_of
 from .one_object import one_object

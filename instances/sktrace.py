@@ -19,10 +19,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 from ..models.errors import InputError
+from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.kinds import find_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from ..models.scenario import SECOND
 from .packed_stream import PackedStream
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..models.step_costs import DEFAULT_COSTS, NEVER, StepCosts
+from ..models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
 from .documents import the_document
 from .files import read_file
 from .raw_objects import plain

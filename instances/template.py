@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..models.errors import InputError, KubestowError
+from ..models.inputs.template import Template
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import PodGroup
-from ..models.template import Template
 from .documents import read_documents
 from .files import read_files
 from .objects import Objects

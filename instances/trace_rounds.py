@@ -17,8 +17,8 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..models.errors import InputError
+from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.pod import Pod
-from ..models.scenario import SECOND
 from .sktrace import TraceReader, opened
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from .layout import section
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ..models.generator import Family
+    from ..models.inputs.generator import Family
 
 
 def families_report(families: Collection[Family]) -> RenderableType:

@@ -6,8 +6,8 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..framework.hints.verdicts import EventVerdict, Verdict
+from ..models.inputs.recordings import HintCase
 from ..models.kubernetes.meta import KubeObject
-from ..models.recordings import HintCase
 from .layout import section
 from .section import Kind
 from .view import EVERYTHING, View

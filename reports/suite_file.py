@@ -12,7 +12,7 @@ from .document import as_yaml
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..models.suite import KnownInstance, KnownTier
+    from ..models.inputs.suite import KnownInstance, KnownTier
 
 _HEADING: Final = """\
 # The best that is known of each round: written by `kubestow regress`, compared by `kubestow regress check`.

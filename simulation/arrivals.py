@@ -4,8 +4,8 @@ import random
 from bisect import bisect
 from itertools import accumulate
 
+from ..models.inputs.scenario import Arrivals
 from ..models.kubernetes.annotations import RUNS_FOR
-from ..models.scenario import Arrivals
 from .world import World
 
 

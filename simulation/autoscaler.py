@@ -15,13 +15,13 @@ from functools import partial
 
 import numpy as np
 
+from ..models.inputs.scenario import Autoscaler as Settings
+from ..models.inputs.scenario import NodeGroup
 from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
 from ..models.lifecycle.daemons import is_daemon
-from ..models.scenario import Autoscaler as Settings
-from ..models.scenario import NodeGroup
 from .agenda import EARLY
 from .daemons import Daemons
 from .first_fit import first_fit, waste

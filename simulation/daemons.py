@@ -14,6 +14,7 @@ from typing import Final
 
 from ..framework.index.taints import first_untolerated
 from ..framework.queue.node_check import selects
+from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.affinity import Affinity, NodeAffinity
 from ..models.kubernetes.controllers import DaemonSet
 from ..models.kubernetes.defaulting import default_pod
@@ -23,7 +24,6 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, Toleration, TolerationEffect
 from ..models.lifecycle.daemons import node_meant
-from ..models.scenario import Put, Scenario
 from .agenda import LATE
 from .disruptions import Disruptions
 from .offspring import Key, Offspring, owned_by

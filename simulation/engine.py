@@ -6,11 +6,22 @@ from typing import Protocol
 
 from ..framework.queue.clock import SECOND
 from ..framework.queue.periodic import do, next_work
+from ..models.inputs.scenario import (
+    Action,
+    Arrivals,
+    Cordon,
+    Delete,
+    Drain,
+    Put,
+    Scale,
+    Scenario,
+    Stock,
+    Zone,
+)
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.memory import no_collection
-from ..models.scenario import Action, Arrivals, Cordon, Delete, Drain, Put, Scale, Scenario, Stock, Zone
 from .agenda import USUAL
 from .arrivals import start_arrivals
 from .autoscaler import Autoscaler

@@ -5,7 +5,7 @@ from math import ceil
 from typing import Any
 
 from ..framework.queue.clock import SECOND
-from ..models.scenario import Scenario
+from ..models.inputs.scenario import Scenario
 from .engine import Simulation
 
 

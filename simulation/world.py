@@ -9,11 +9,11 @@ from ..framework.events.objects import ObjectStore
 from ..framework.queue.clock import VirtualClock
 from ..framework.queue.handlers import EventHandlers
 from ..framework.queue.scheduling_queue import SchedulingQueue
+from ..models.inputs.scenario import Scenario
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec, PodStatus
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..models.scenario import Scenario
 from .admission import Admission
 from .agenda import Agenda
 from .follower import Follower, Step

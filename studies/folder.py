@@ -26,7 +26,7 @@ from .parts import Format, decode, encode, require
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ..models.study_file import StudyFile
+    from ..models.inputs.study_file import StudyFile
     from ..models.study_row import StudyRow
     from .plan import Run
 

@@ -14,7 +14,7 @@ from .origins import Instance, digest_of, there
 from .sources import instances_of
 
 if TYPE_CHECKING:
-    from ..models.study_file import StudyFile, Variant
+    from ..models.inputs.study_file import StudyFile, Variant
 
 _LENGTH: Final = 24
 """Hexadecimal digits of an id: 96 bits, so that a billion runs do not meet by accident."""

@@ -10,7 +10,7 @@ from ..instances.documents import the_document
 from ..instances.files import read_file
 from ..instances.raw_objects import plain
 from ..models.errors import InputError
-from ..models.study_file import OpenbFiles, Source, StudyFile, StudyPart, Variant
+from ..models.inputs.study_file import OpenbFiles, Source, StudyFile, StudyPart, Variant
 from ..models.validation.reading import first_fault
 
 if TYPE_CHECKING:

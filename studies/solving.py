@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..instances.what_if.apply import changed_by
 from ..instances.what_if.file import load_changes, load_profile
-from ..models.changes import ChangeSet, UseProfile
 from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
+from ..models.inputs.changes import ChangeSet, UseProfile
 from ..models.kubernetes.features import FeatureGates
 from ..models.study_row import StudyRow
 from ..planners.comparison.what_if import settled

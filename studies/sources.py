@@ -16,7 +16,7 @@ from .trace_sources import instances_of_openb, instances_of_trace
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.study_file import Source, StudyFile
+    from ..models.inputs.study_file import Source, StudyFile
 
 
 def instances_of(study: StudyFile, file: str) -> list[Instance]:

@@ -13,14 +13,14 @@ from ..instances.scenario_cluster import ClusterSource, read_cluster
 from ..instances.scenario_reader import Section
 from ..instances.trace_rounds import scan
 from ..models.errors import KubestowError
+from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration
-from ..models.scenario import SECOND
 from .origins import Instance, OfTrace, Openb, beside, digest_of, there, trace_digest
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..models.study_file import OpenbFiles, Source
+    from ..models.inputs.study_file import OpenbFiles, Source
 
 _MOST_ROUNDS: Final = 10_000
 """How many rounds `every` may make: more are a slip of the pen."""

@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...models.errors import InputError
+from ...models.inputs.recordings import HintCase
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.recordings import HintCase
 from ..events.changes import identity, occurrences
 from ..events.events import ClusterEvent
 from ..events.moment import time_event

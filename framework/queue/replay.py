@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from ...models.errors import InputError
+from ...models.inputs.recordings import Step, Timeline
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
-from ...models.recordings import Step, Timeline
 from ..events.objects import ObjectStore
 from ..vocabulary.releases import RELEASES
 from ..vocabulary.workload_cycles import PROPOSAL

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.generator import Family, Knob, Value
+from ...models.inputs.generator import Family, Knob, Value
 from .. import generated
 from ..racks import racks
 from ..trees import tree

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
+from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE
-from ...models.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ..documents import the_document
 from ..files import read_file
 from ..manifests import snapshot_of

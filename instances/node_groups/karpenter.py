@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE
-from ...models.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ..scenario_reader import Section
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
+from ...models.inputs.suite import Suite, SuiteInstance
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.suite import Suite, SuiteInstance
 from ...models.tiers import PREFERENCES
 from .. import catalogue
 from ..documents import the_document

@@ -8,16 +8,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
+from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
 from ...models.progress import Watch, unwatched
-from ...models.suite import SuiteRound, rules_of
 from ..files import read_files
 from ..manifests import parse_snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ...models.suite import Suite, SuiteInstance
+    from ...models.inputs.suite import Suite, SuiteInstance
 
 
 def load_round(suite: Suite, instance: SuiteInstance, watch: Watch = unwatched) -> SuiteRound:

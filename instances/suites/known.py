@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ...models.suite import KnownInstance, KnownTier, is_beyond
+from ...models.inputs.suite import KnownInstance, KnownTier, is_beyond
 from ...models.tiers import sense_of
 from ..documents import the_document
 from ..files import read_file

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models import changes
-from ...models.changes import Change, Changed, ChangeSet
 from ...models.errors import KubestowError
+from ...models.inputs import changes
+from ...models.inputs.changes import Change, Changed, ChangeSet
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.validation import check, read
 from ..manifests import snapshot_of

@@ -22,7 +22,7 @@ from .references import find, with_object
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...models.changes import Changed, Patch, SetField
+    from ...models.inputs.changes import Changed, Patch, SetField
     from ...models.kubernetes.meta import KubeObject
 
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models import changes
-from ...models.changes import Change, ChangeSet
+from ...models.inputs import changes
+from ...models.inputs.changes import Change, ChangeSet
 from ...models.kubernetes.node import ZONE
 from ..documents import the_document
 from ..files import read_file

@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.changes import LIKE, AddNodes, Changed, CordonNode, RemoveNode, ZoneDown
 from ...models.errors import KubestowError
+from ...models.inputs.changes import LIKE, AddNodes, Changed, CordonNode, RemoveNode, ZoneDown
 from ...models.kubernetes.node import Node, NodeSpec
 from ...models.lifecycle.daemons import is_daemon, node_meant
 from ...models.lifecycle.leaving import fate_of, without_pods

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ...models.changes import (
+from ...models.errors import KubestowError
+from ...models.inputs.changes import (
     AddNodes,
     Change,
     ChangeSet,
@@ -20,7 +21,6 @@ from ...models.changes import (
     UseProfile,
     ZoneDown,
 )
-from ...models.errors import KubestowError
 from ..documents import read_documents
 from ..node_groups.templates import load_templates
 from ..raw_objects import plain

@@ -9,7 +9,7 @@ from ...models.lifecycle.leaving import fate_of, without_pods
 from .references import find
 
 if TYPE_CHECKING:
-    from ...models.changes import Changed, DeletePod
+    from ...models.inputs.changes import Changed, DeletePod
     from ...models.kubernetes.pod import Pod
 
 

@@ -26,7 +26,7 @@ from ..objects import Objects
 from .references import find, with_object
 
 if TYPE_CHECKING:
-    from ...models.changes import Changed, ScaleWorkload
+    from ...models.inputs.changes import Changed, ScaleWorkload
     from ...models.snapshot import Snapshot
 
 _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")

@@ -15,17 +15,17 @@ from typing import TYPE_CHECKING
 from ...framework.build import build_cluster
 from ...framework.state.moves import Bind, Leave
 from ...models import tiers
-from ...models.template import Template
+from ...models.inputs.template import Template
 from ...solver.api import solve_round
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.replay import follow, inadmissible
 
 if TYPE_CHECKING:
     from ...framework.state.moves import Move
+    from ...models.inputs.template import Round
     from ...models.plan import Plan
     from ...models.progress import Watch
     from ...models.snapshot import Snapshot
-    from ...models.template import Round
     from ...solver.options import ProgressCallback, SolveOptions
     from ...solver.plans.outcome import SolvedRound
 

@@ -18,7 +18,7 @@ from ...solver.api import SolveOptions, solve_both
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ...models.changes import Changed
+    from ...models.inputs.changes import Changed
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier

@@ -9,15 +9,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from ...models.inputs.suite import is_beyond
 from ...models.regress import JudgedRound, JudgedTier, Verdict
-from ...models.suite import is_beyond
 from ...planners.comparison.compare import is_worse
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ...models.inputs.suite import KnownTier
     from ...models.plan import Sense, Tier
-    from ...models.suite import KnownTier
 
 
 def judged(

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
+from ...models.inputs.suite import KnownInstance
 from ...models.plan import Tier
 from ...models.regress import JudgedInstance
 from ...models.study import ERROR
-from ...models.suite import KnownInstance
 from ..batch import study
 from .judge import judged, limits_of
 from .update import best_of, first_known
@@ -16,8 +16,8 @@ from .update import best_of, first_known
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from ...models.inputs.suite import KnownTier, SuiteRound
     from ...models.study import StudiedInstance
-    from ...models.suite import KnownTier, SuiteRound
     from ...solver.options import SolveOptions
 
 Vectors = dict[Literal["greedy", "optimal"], tuple[Tier, ...]]

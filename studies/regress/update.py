@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...models.suite import KnownTier
+from ...models.inputs.suite import KnownTier
 from .judge import comparable, first_difference, is_tighter
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from kubestow.instances.node_groups.bundled import NAMES
 from kubestow.instances.node_groups.file import load_catalogue, read_catalogue
 from kubestow.instances.node_groups.templates import load_templates
 from kubestow.models.errors import InputError
-from kubestow.models.purchases import in_millionths, money
+from kubestow.models.inputs.purchases import in_millionths, money
 
 KARPENTER = os.environ.get("KARPENTER_INSTANCE_TYPES", "")
 TEMPLATE = {"allocatable": {"cpu": "4"}}

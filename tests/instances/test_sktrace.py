@@ -12,8 +12,8 @@ from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 from kubestow.instances.scenario_loader import load_scenario
 from kubestow.instances.scenario_trace import load_sktrace
 from kubestow.models.errors import InputError, KubestowError
+from kubestow.models.inputs.scenario import SECOND, Delete, Put
 from kubestow.models.kubernetes.annotations import RUNS_FOR
-from kubestow.models.scenario import SECOND, Delete, Put
 
 PUBLISHED = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "simkube"
 

@@ -6,7 +6,7 @@ import pytest
 
 from kubestow.instances.step_costs import load_costs
 from kubestow.models.errors import InputError
-from kubestow.models.step_costs import DEFAULT_COSTS, StepCosts
+from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 
 
 @pytest.fixture

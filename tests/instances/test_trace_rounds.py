@@ -12,8 +12,8 @@ from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 from kubestow.instances.scenario_cluster import ClusterSource
 from kubestow.instances.trace_rounds import objects_at, round_of, scan
 from kubestow.models.errors import InputError
+from kubestow.models.inputs.scenario import SECOND
 from kubestow.models.kubernetes.features import FeatureGates
-from kubestow.models.scenario import SECOND
 
 PUBLISHED = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "simkube"
 NODE = {

@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 from support.builders import NOW
 
 from kubestow.framework.queue.clock import SECOND, VirtualClock
+from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.scenario import Scenario
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.agenda import EARLY, LATE, USUAL, Agenda
 from kubestow.simulation.listeners import GONE, ON_NODE, WAITING, Listeners

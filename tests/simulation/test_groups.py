@@ -14,9 +14,9 @@ from support.simulating import Run, overfull, scenario
 from support.sweeps import few_or_all
 
 from kubestow.models.errors import InputError
+from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.scheduling import PodGroup
-from kubestow.models.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation import groups as simulated_groups

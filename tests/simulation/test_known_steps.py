@@ -9,7 +9,7 @@ from support.builders import NOW, node, pod
 from support.simulating import Run, bundled
 
 from kubestow.framework.queue.handlers import EventHandlers
-from kubestow.models.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.follower import Follower, Step
 from kubestow.simulation.prometheus import prometheus

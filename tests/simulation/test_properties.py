@@ -13,8 +13,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.cycle import find_node
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
+from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.node import Taint
-from kubestow.models.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.greedy import GreedyScheduler
 from kubestow.simulation.prometheus import prometheus

@@ -4,7 +4,7 @@ import pytest
 from support.builders import NOW, node, pod
 from support.simulating import Run
 
-from kubestow.models.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Put, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Put, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.seats import Seats
 

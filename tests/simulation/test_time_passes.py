@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 from support.simulating import Run, bundled, scenario
 
-from kubestow.models.scenario import SECOND
+from kubestow.models.inputs.scenario import SECOND
 from kubestow.planners.comparison import simulate
 from kubestow.planners.comparison.simulate import OptimalScheduler
 

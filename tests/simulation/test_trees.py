@@ -13,10 +13,10 @@ from support.builders import pod as build_pod
 from support.simulating import Run, overfull
 from support.sweeps import few_or_all
 
+from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.scheduling import CompositePodGroup, PodGroup, Workload
-from kubestow.models.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.simulation.greedy import GreedyScheduler
 

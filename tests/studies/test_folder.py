@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubestow.models.errors import InputError, KubestowError
-from kubestow.models.study_file import StudyFile
+from kubestow.models.inputs.study_file import StudyFile
 from kubestow.models.study_row import StudyRow
 from kubestow.reports.study_tables import conclusion
 from kubestow.solver.options import SolveOptions

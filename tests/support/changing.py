@@ -6,9 +6,9 @@ from kubestow.framework.queue.clock import VirtualClock, from_seconds
 from kubestow.framework.queue.handlers import EventHandlers
 from kubestow.framework.queue.periodic import work_until
 from kubestow.framework.queue.scheduling_queue import SchedulingQueue
+from kubestow.models.inputs.recordings import HintCase
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.features import FeatureGates
-from kubestow.models.recordings import HintCase
 
 
 def built(item):

@@ -10,8 +10,8 @@ from random import Random
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
+from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
-from kubestow.models.purchases import MILLION
 from kubestow.planners.capacity.consolidate.answer import question
 from kubestow.planners.disruption.moves.moving import moving
 from kubestow.solver.options import SolveOptions

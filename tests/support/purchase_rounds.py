@@ -13,8 +13,8 @@ from random import Random
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
+from kubestow.models.inputs.purchases import MILLION, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
-from kubestow.models.purchases import MILLION, Catalogue
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.capacity.provision.trial import Market, worth
 from kubestow.solver.options import SolveOptions

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from kubestow.instances import catalogue, scenarios
 from kubestow.instances.scenario_loader import load_scenario
+from kubestow.models.inputs.scenario import Put
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.scenario import Put
 from kubestow.simulation.engine import Simulation
 from kubestow.simulation.greedy import GreedyScheduler
 

@@ -7,7 +7,7 @@ from itertools import product
 from kubestow.framework.build import build_cluster
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.errors import KubestowError
-from kubestow.models.step_costs import StepCosts
+from kubestow.models.inputs.step_costs import StepCosts
 from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of
 from kubestow.planners.diagnosis.suggest.step import Menu

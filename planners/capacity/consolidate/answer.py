@@ -7,13 +7,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ....models import tiers
-from ....models.changes import RemoveNode
 from ....models.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
+from ....models.inputs.changes import RemoveNode
+from ....models.inputs.purchases import MILLION
 from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
 from ....models.progress import unwatched
 from ....models.provision import BoughtNodes, PurchaseTier
-from ....models.purchases import MILLION
 from ....models.rebalance import Unmovable
 from ....solver.options import SolveOptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ....framework.state.state import State
+    from ....models.inputs.purchases import Catalogue
     from ....models.progress import Watch
-    from ....models.purchases import Catalogue
     from ....models.snapshot import Snapshot
     from ....solver.plans.objective import TierValue
     from ..provision.trial import Change

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ....models.inputs.purchases import Catalogue
 from ....models.kubernetes.node import ZONE
-from ....models.purchases import Catalogue
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ....models.inputs.purchases import Offer
     from ....models.kubernetes.node import Node
-    from ....models.purchases import Offer
     from ....models.snapshot import Snapshot
 
 INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"

@@ -6,9 +6,9 @@ import time
 from typing import TYPE_CHECKING
 
 from ....models import tiers
+from ....models.inputs.purchases import MILLION
 from ....models.progress import unwatched
 from ....models.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
-from ....models.purchases import MILLION
 from ....solver.options import SolveOptions
 from .master import PRICE
 from .search import search
@@ -17,9 +17,9 @@ from .trial import Market
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
     from ....models.progress import Watch
-    from ....models.purchases import Catalogue
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .search import Found

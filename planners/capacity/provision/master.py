@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from ....encoders.context import Context
     from ....encoders.problem import Problem
     from ....framework.index.cluster import Cluster
+    from ....models.inputs.purchases import Catalogue
     from ....models.kubernetes.pod import Pod
-    from ....models.purchases import Catalogue
     from .climb import Climbed
     from .trial import Bought, Counts, Market
 

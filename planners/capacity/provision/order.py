@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     import numpy.typing as npt
 
     from ....framework.vocabulary.arrays import Ints
-    from ....models.purchases import Catalogue
+    from ....models.inputs.purchases import Catalogue
     from .trial import Counts
 
     Floats = npt.NDArray[np.float64]

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.errors import KubestowError, is_interrupt
-from ....models.purchases import money
+from ....models.inputs.purchases import money
 from ....solver.plans.objective import TierValue
 from .estimate import EXPANDERS, Estimator
 from .large import draft_purchases

@@ -20,10 +20,10 @@ from ...comparison.what_if import settled
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ....models.changes import Changed, ChangeSet
+    from ....models.inputs.changes import Changed, ChangeSet
+    from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
     from ....models.progress import Watch
-    from ....models.purchases import Catalogue
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome

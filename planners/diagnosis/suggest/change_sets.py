@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
-from ....models.changes import ChangeSet, Patch
+from ....models.inputs.changes import ChangeSet, Patch
 from ....models.kubernetes.meta import KubeObject
 
 if TYPE_CHECKING:

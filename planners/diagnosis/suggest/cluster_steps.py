@@ -7,8 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ....framework.rules.budgets import budgets
-from ....models import step_costs
-from ....models.changes import LIKE, AddNodes, CordonNode, DeletePod
+from ....models.inputs import step_costs
+from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod
 from .pod_steps import counted, honours_taints, placeable_pods
 from .step import Step
 

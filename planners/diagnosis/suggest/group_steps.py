@@ -6,7 +6,7 @@ from bisect import bisect_left, bisect_right
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ....models import step_costs
+from ....models.inputs import step_costs
 from ....models.kubernetes.scheduling import SchedulingConstraints
 from ..why.reasons.base import on_specs
 from ..why.reasons.queue import on_group

@@ -14,12 +14,12 @@ import json
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
-from ....models.changes import LIKE, AddNodes, CordonNode, DeletePod, Patch
+from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod, Patch
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ....models.changes import Change, ChangeSet
+    from ....models.inputs.changes import Change, ChangeSet
     from ....models.kubernetes.meta import KubeObject
     from ....models.kubernetes.pod import Pod
     from ....models.kubernetes.policy import PodDisruptionBudget

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.rules.spread import hard_constraints
-from ....models import step_costs
+from ....models.inputs import step_costs
 from ..why.reasons import reasons_of
 from ..why.reasons.base import on_specs
 from .step import Step

@@ -18,7 +18,7 @@ from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
 from ....framework.index.missing import readable
 from ....framework.state.state import State
-from ....models import step_costs
+from ....models.inputs import step_costs
 from ..why.reasons.base import on_specs
 from .step import Request, Step
 

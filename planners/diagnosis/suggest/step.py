@@ -12,9 +12,9 @@ if TYPE_CHECKING:
     from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
-    from ....models.changes import Change
+    from ....models.inputs.changes import Change
+    from ....models.inputs.step_costs import StepCosts
     from ....models.snapshot import Snapshot
-    from ....models.step_costs import StepCosts
     from ..why.reasons import Subject
     from ..why.reasons.base import Lift
 
@@ -26,7 +26,7 @@ class Step:
     Attributes
     ----------
     kind : str
-        What sort of step it is, by which it is priced (`models.step_costs`).
+        What sort of step it is, by which it is priced (`models.inputs.step_costs`).
     object : str
         Whose field changes: kind and name of the object.
     text : str

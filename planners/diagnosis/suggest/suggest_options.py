@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ....models.step_costs import StepCosts
+from ....models.inputs.step_costs import StepCosts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from ....framework.index.cluster import Cluster
-    from ....models.changes import Changed, ChangeSet
+    from ....models.inputs.changes import Changed, ChangeSet
     from ....models.plan import Plan, Tier
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions

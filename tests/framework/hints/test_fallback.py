@@ -6,9 +6,9 @@ import pytest
 from support.builders import pod
 
 from kubestow.framework.hints.verdicts import judge
+from kubestow.models.inputs.recordings import HintCase
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.features import FeatureGates
-from kubestow.models.recordings import HintCase
 
 CREATED, REJECTED = "2026-03-01T08:00:00Z", "2026-03-01T08:10:00Z"
 BOTH = ("PreemptionFailed", "NodeProvisioningFailed")

@@ -4,10 +4,10 @@ import pytest
 from support.builders import composite, group, node, pod
 
 from kubestow.framework.hints.verdicts import judge
+from kubestow.models.inputs.recordings import HintCase
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.scheduling import PodGroup
-from kubestow.models.recordings import HintCase
 
 
 def member(name, group="g"):

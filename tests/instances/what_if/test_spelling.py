@@ -6,7 +6,8 @@ from support.paths import ROOT
 from kubestow.instances.documents import the_document
 from kubestow.instances.what_if.file import load_changes, read_changes
 from kubestow.instances.what_if.options import changes_of
-from kubestow.models.changes import (
+from kubestow.models.errors import KubestowError
+from kubestow.models.inputs.changes import (
     AddNodes,
     ChangeSet,
     CordonNode,
@@ -18,7 +19,6 @@ from kubestow.models.changes import (
     UseProfile,
     ZoneDown,
 )
-from kubestow.models.errors import KubestowError
 from kubestow.reports.document import as_yaml
 
 OPTIONS = (

@@ -9,8 +9,8 @@ from support.proof import OPTIONS
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
+from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
-from kubestow.models.purchases import MILLION
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.capacity.consolidate.owned import owned_nodes

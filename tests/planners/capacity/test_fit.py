@@ -13,7 +13,7 @@ from support.storage import NOW, WAIT, volume
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits
-from kubestow.models.template import Template
+from kubestow.models.inputs.template import Template
 from kubestow.planners.capacity.fit import FIRST, FitOptions, fit
 from kubestow.planners.capacity.fit_gangs import are_plain
 

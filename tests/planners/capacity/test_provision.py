@@ -14,7 +14,7 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models import tiers
 from kubestow.models.errors import KubestowError
-from kubestow.models.purchases import MILLION
+from kubestow.models.inputs.purchases import MILLION
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision

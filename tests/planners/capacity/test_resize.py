@@ -7,7 +7,7 @@ from support.proof import OPTIONS
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
-from kubestow.models.purchases import MILLION
+from kubestow.models.inputs.purchases import MILLION
 from kubestow.planners.capacity.provision.bins import Bins
 from kubestow.planners.capacity.provision.resize import Resizing
 from kubestow.planners.capacity.provision.trial import Market

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubestow.models.inputs.suite import KnownTier
 from kubestow.models.plan import Tier
-from kubestow.models.suite import KnownTier
 from kubestow.studies.regress.judge import judged, limits_of
 from kubestow.studies.regress.update import best_of, first_known
 

@@ -10,7 +10,7 @@ from support.devices import claim, device_class, gpu, request, slice_on, user
 
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.instances.what_if.file import read_changes
-from kubestow.models.step_costs import DEFAULT_COSTS, StepCosts
+from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions

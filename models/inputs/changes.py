@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from .kubernetes.node import ZONE
-from .snapshot import Snapshot
+from ..kubernetes.node import ZONE
+from ..snapshot import Snapshot
 
 LIKE: Final = "like:"
 """What stands before the name of a node of the input that new ones are copies of."""

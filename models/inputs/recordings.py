@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
 
-from .kubernetes.config import KubeSchedulerConfiguration
-from .kubernetes.meta import KubeObject
-from .kubernetes.pod import Pod
+from ..kubernetes.config import KubeSchedulerConfiguration
+from ..kubernetes.meta import KubeObject
+from ..kubernetes.pod import Pod
 
 Operation = Literal["event", "pop", "fail", "bound", "activate", "wait", "tick", "flush", "time"]
 

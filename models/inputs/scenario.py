@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from .kubernetes.meta import KubeObject
-from .kubernetes.node import Node
-from .kubernetes.pod import Pod
-from .snapshot import Snapshot
+from ..kubernetes.meta import KubeObject
+from ..kubernetes.node import Node
+from ..kubernetes.pod import Pod
+from ..snapshot import Snapshot
 
 SECOND: Final = 1_000_000_000
 

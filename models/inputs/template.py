@@ -12,12 +12,12 @@ from itertools import count
 from typing import TypeVar
 from uuid import NAMESPACE_URL, uuid5
 
-from .kubernetes.meta import ObjectMeta, OwnerReference
-from .kubernetes.pod import Pod, PodResourceClaimStatus, PodSchedulingGroup, PodStatus
-from .kubernetes.resource_api import ResourceClaim
-from .kubernetes.scheduling import CompositePodGroup, PodGroup
-from .kubernetes.storage import PersistentVolumeClaim
-from .snapshot import Snapshot
+from ..kubernetes.meta import ObjectMeta, OwnerReference
+from ..kubernetes.pod import Pod, PodResourceClaimStatus, PodSchedulingGroup, PodStatus
+from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..kubernetes.storage import PersistentVolumeClaim
+from ..snapshot import Snapshot
 
 _Ranked = TypeVar("_Ranked", Pod, PodGroup, CompositePodGroup)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
-from .errors import KubestowError
+from ..errors import KubestowError
 
 Value: TypeAlias = int | float | str
 

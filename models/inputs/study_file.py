@@ -15,10 +15,10 @@ from pydantic import (
 )
 from pydantic.alias_generators import to_camel
 
-from .errors import KubestowError
-from .kubernetes.base import parse_duration
-from .kubernetes.features import FeatureGates
-from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ..errors import KubestowError
+from ..kubernetes.base import parse_duration
+from ..kubernetes.features import FeatureGates
+from ..kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 
 Scheduler = Literal["optimal", "greedy"]
 

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .kubernetes.kube_version import KubeVersion
-    from .plan import Sense
-    from .snapshot import Snapshot
+    from ..kubernetes.kube_version import KubeVersion
+    from ..plan import Sense
+    from ..snapshot import Snapshot
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,0 +1,1 @@
+"""Inputs other than manifests: scenarios, changes, node groups, studies and suites."""
