@@ -70,6 +70,20 @@ MOVED: Final[dict[str, str]] = {
     "models.study_file": "models.inputs.study_file",
     "models.suite": "models.inputs.suite",
     "models.template": "models.inputs.template",
+    "models.consolidation": "models.results.consolidation",
+    "models.documents": "models.results.documents",
+    "models.drain": "models.results.drain",
+    "models.fit": "models.results.fit",
+    "models.provision": "models.results.provision",
+    "models.rebalance": "models.results.rebalance",
+    "models.regress": "models.results.regress",
+    "models.schemas": "models.results.schemas",
+    "models.study": "models.results.study",
+    "models.study_report": "models.results.study_report",
+    "models.study_row": "models.results.study_row",
+    "models.study_run": "models.results.study_run",
+    "models.suggest": "models.results.suggest",
+    "models.what_if": "models.results.what_if",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

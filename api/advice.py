@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ..models.consolidation import Consolidation
-from ..models.drain import Drain
-from ..models.provision import Provision
-from ..models.rebalance import Rebalance
-from ..models.suggest import SuggestDocument
-from ..models.what_if import WhatIf
+from ..models.results.consolidation import Consolidation
+from ..models.results.drain import Drain
+from ..models.results.provision import Provision
+from ..models.results.rebalance import Rebalance
+from ..models.results.suggest import SuggestDocument
+from ..models.results.what_if import WhatIf
 from .frames import Frame, frame
 from .shown import Shown
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..models.errors import KubestowError
-from ..models.rebalance import GOALS
+from ..models.results.rebalance import GOALS
 from .advice import Advice
 from .arguments import listed, one_of, text, whole
 from .clusters import Instance, snapshot_from
@@ -15,13 +15,13 @@ from .search import search_options
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..models.consolidation import Consolidation
-    from ..models.drain import Drain
     from ..models.moves import MoveOptions
-    from ..models.provision import Provision
-    from ..models.rebalance import MoveGoal, Rebalance
-    from ..models.suggest import SuggestDocument
-    from ..models.what_if import WhatIf
+    from ..models.results.consolidation import Consolidation
+    from ..models.results.drain import Drain
+    from ..models.results.provision import Provision
+    from ..models.results.rebalance import MoveGoal, Rebalance
+    from ..models.results.suggest import SuggestDocument
+    from ..models.results.what_if import WhatIf
 
 
 def suggest(

@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 
     from rich.console import RenderableType
 
-    from ..models.fit import Fit
     from ..models.plan import Comparison, Plan
-    from ..models.study import Study
-    from ..models.study_report import StudyReport
+    from ..models.results.fit import Fit
+    from ..models.results.study import Study
+    from ..models.results.study_report import StudyReport
     from ..studies.folder import StudyFolder
 
 

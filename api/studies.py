@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
+    from ..models.results.study import StudiedInstance
     from ..models.snapshot import Snapshot
-    from ..models.study import StudiedInstance
     from .clusters import Instance
 
 
@@ -52,7 +52,7 @@ class Study:
         watch : callable
             Hears of each instance when it is done.
         """
-        from ..models.study import StudiedInstance
+        from ..models.results.study import StudiedInstance
         from ..studies.batch import study
 
         rows: list[Snapshot | StudiedInstance] = []

@@ -5,7 +5,7 @@ from typing import Any
 
 from kubestow.instances.generated import half_used
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.rebalance import MoveGoal, Rebalancing
+from kubestow.models.results.rebalance import MoveGoal, Rebalancing
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveWishes
 from kubestow.solver.options import SolveOptions

@@ -25,9 +25,9 @@ from .printing import Printing, check_second_output, printing
 from .voice import is_verbose, news, progress_told
 
 if TYPE_CHECKING:
-    from ..models.consolidation import Consolidation
     from ..models.moves import MoveOptions
-    from ..models.provision import Provision
+    from ..models.results.consolidation import Consolidation
+    from ..models.results.provision import Provision
 
 _FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 

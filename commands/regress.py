@@ -16,7 +16,7 @@ from .suites import complete_suite, judged_suite, known_after, load_rounds, solv
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
-    from ..models.regress import Regression
+    from ..models.results.regress import Regression
 
 
 _suite_argument = click.argument("suite", shell_complete=complete_suite)

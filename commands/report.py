@@ -149,7 +149,7 @@ def _page(
     proven: Mapping[str, str],
 ) -> str:
     from ..models.errors import KubestowError
-    from ..models.study import Study
+    from ..models.results.study import Study
     from ..reports.html.reading import INSTALL, Rounds
 
     try:

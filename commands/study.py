@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from types import FrameType
 
+    from ..models.results.study import StudiedInstance, Study
     from ..models.snapshot import Snapshot
-    from ..models.study import StudiedInstance, Study
 
 
 @click.command(
@@ -69,7 +69,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
             study_into(instances, printing, choices, interrupted)
         return
     refuse_stray_options()
-    from ..models.study import ERROR
+    from ..models.results.study import ERROR
     from ..studies.batch import study as solve_all
 
     options = search_of(choices)
@@ -103,7 +103,7 @@ def _loaded(
         Where not a single one can be read.
     """
     from ..models.errors import KubestowError
-    from ..models.study import StudiedInstance
+    from ..models.results.study import StudiedInstance
     from ..studies.reading import is_study
 
     live = choices["live"] or (is_plugin() and not instances)

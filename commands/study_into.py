@@ -18,7 +18,7 @@ from .voice import is_quiet
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..models.study_run import StudySession
+    from ..models.results.study_run import StudySession
     from .printing import Printing
 
 _BESIDE: Final = ("instances", "into", "rows", "resume", "retry_errors", "workers", "engine", "dask")
@@ -47,7 +47,7 @@ def study_into(
     files: Sequence[str], printing: Printing, choices: dict[str, Any], interrupted: Callable[[], bool]
 ) -> None:
     """Run a study file into a folder, and leave with the exit code."""
-    from ..models.study_run import StudySession
+    from ..models.results.study_run import StudySession
     from ..reports.study_folder import session_report
     from ..reports.study_progress import StudyProgress
     from ..solver.options import SolveOptions

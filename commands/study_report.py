@@ -15,7 +15,7 @@ from .printing import Printing, printing
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..models.study_report import StudyReport
+    from ..models.results.study_report import StudyReport
 
 _TEXTS: Final = ("csv", "markdown", "latex", "html")
 

@@ -24,7 +24,7 @@ from .printing import Printing, check_second_output, printing
 from .voice import news, progress_told
 
 if TYPE_CHECKING:
-    from ..models.suggest import SuggestDocument
+    from ..models.results.suggest import SuggestDocument
 
 _FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 

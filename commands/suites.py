@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
     from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
-    from ..models.regress import Regression, TimedInstance, Timing
-    from ..models.study import StudiedInstance
+    from ..models.results.regress import Regression, TimedInstance, Timing
+    from ..models.results.study import StudiedInstance
     from ..studies.regress.rounds import SolvedSuite
     from ..studies.regress.timing import Installed
 
@@ -98,7 +98,7 @@ def solved_suite(
     from dataclasses import replace
 
     from .. import __version__
-    from ..models.regress import Regression
+    from ..models.results.regress import Regression
     from ..solver.options import SolveOptions
     from ..studies.regress.rounds import judge_suite, solve_suite
 

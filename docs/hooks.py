@@ -17,7 +17,7 @@ from latex2mathml.converter import convert
 from mkdocs.structure.files import File
 
 from kubestow.cli import main
-from kubestow.models.schemas import DOCUMENTS, schema
+from kubestow.models.results.schemas import DOCUMENTS, schema
 
 if TYPE_CHECKING:
     from mkdocs.config.defaults import MkDocsConfig

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..framework.vocabulary.arrays import Bools, Ints
-    from ..models.rebalance import MoveGoal
+    from ..models.results.rebalance import MoveGoal
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

@@ -3,7 +3,7 @@
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..models.consolidation import Consolidation, ConsolidationPlan
+from ..models.results.consolidation import Consolidation, ConsolidationPlan
 from .layout import section
 from .provision import money, proof_of, value_of
 from .words import count

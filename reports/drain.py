@@ -7,7 +7,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..framework.index.missing import readable
-from ..models.drain import Drain, InNameOrder, Obstacle
+from ..models.results.drain import Drain, InNameOrder, Obstacle
 from .layout import section
 from .section import Kind
 from .words import count, listed

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from matplotlib.figure import Figure
     from matplotlib.ticker import Locator
 
-    from ..models.rebalance import Rebalance
-    from ..models.study import Study
+    from ..models.results.rebalance import Rebalance
+    from ..models.results.study import Study
     from ..solver.plans.outcome import SolvedRound
     from .html.reading import Document
 

@@ -3,7 +3,7 @@
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..models.fit import Fit, Fitting
+from ..models.results.fit import Fit, Fitting
 from .layout import section
 from .plan import limited
 from .words import count

@@ -3,7 +3,7 @@
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..models.provision import BoughtNodes, Provision, Purchase, PurchaseTier
+from ..models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
 from .layout import section
 from .words import count
 

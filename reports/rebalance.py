@@ -9,7 +9,7 @@ from rich.text import Text
 
 from ..models import tiers
 from ..models.plan import Tier
-from ..models.rebalance import FrontPoint, Rebalance, Rebalancing
+from ..models.results.rebalance import FrontPoint, Rebalance, Rebalancing
 from .layout import section
 from .section import Kind
 from .view import EVERYTHING, View

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from rich.console import RenderableType
 
-    from ..models.regress import JudgedInstance, JudgedRound, JudgedTier, Regression, Timing
+    from ..models.results.regress import JudgedInstance, JudgedRound, JudgedTier, Regression, Timing
 
 _ORDER = (
     *("contradiction", "worse", "missing", "failed", "changed", "dropped", "new", "incomplete"),

@@ -6,7 +6,7 @@ import io
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..models.study import ERROR, StudiedInstance, StudiedTier, Study
+from ..models.results.study import ERROR, StudiedInstance, StudiedTier, Study
 from .layout import section
 from .words import count
 

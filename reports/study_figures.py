@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from matplotlib.figure import Figure
 
-    from ..models.study_report import StudyReport
+    from ..models.results.study_report import StudyReport
 
 FIGURES: Final = ("survival", "profiles", "gaps")
 

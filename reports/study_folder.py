@@ -10,7 +10,7 @@ from rich.text import Text
 from .words import count
 
 if TYPE_CHECKING:
-    from ..models.study_run import StudySession
+    from ..models.results.study_run import StudySession
 
 
 def session_report(session: StudySession) -> RenderableType:

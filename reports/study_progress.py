@@ -8,7 +8,7 @@ from typing import IO, TYPE_CHECKING, Final, Self
 from rich.live import Live
 from rich.text import Text
 
-from ..models.study import ERROR
+from ..models.results.study import ERROR
 from ..studies.pace import Pace
 from .layout import console
 from .words import shown

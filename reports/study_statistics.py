@@ -16,7 +16,7 @@ from .study_tables import Table, conclusion, tables
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ..models.study_report import StudyReport
+    from ..models.results.study_report import StudyReport
 
 _LATEX: Final = {
     "\\": r"\textbackslash{}",

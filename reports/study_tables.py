@@ -10,7 +10,7 @@ from .words import count
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..models.study_report import GreedyShare, StudyReport
+    from ..models.results.study_report import GreedyShare, StudyReport
 
 
 class Table(NamedTuple):

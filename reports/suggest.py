@@ -11,7 +11,7 @@ from .layout import section
 from .words import count, listed
 
 if TYPE_CHECKING:
-    from ..models.suggest import SuggestDocument, Suggestion, Suggestions
+    from ..models.results.suggest import SuggestDocument, Suggestion, Suggestions
 
 _STYLES = {"placed": "green", "suggestions": "yellow"}
 

@@ -8,7 +8,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.plan import Plan
-from ..models.what_if import Fate, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
+from ..models.results.what_if import Fate, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
 from .layout import section
 from .plan import first_gap
 from .section import Kind

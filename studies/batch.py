@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..models.errors import KubestowError, is_interrupt
+from ..models.results.study import StudiedInstance, StudiedTier, Study
 from ..models.snapshot import Snapshot
-from ..models.study import StudiedInstance, StudiedTier, Study
 from ..planners.comparison.compare import compared
 from ..solver.api import load_solver, solve_both
 from ..solver.decomposition.base import Lost

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ..models.study import ERROR
+from ..models.results.study import ERROR
 from ..solver.decomposition.base import Lost
 from ..solver.decomposition.engine import engine_for
 from .rows import failed

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import orjson
 
 from ..models.errors import InputError, KubestowError
-from ..models.study import ERROR
+from ..models.results.study import ERROR
 from .durable import LOCK, locked, sweep, write
 from .parts import Format, decode, encode, require
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..models.inputs.study_file import StudyFile
-    from ..models.study_row import StudyRow
+    from ..models.results.study_row import StudyRow
     from .plan import Run
 
 MANIFEST: Final = "study.json"

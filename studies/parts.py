@@ -8,7 +8,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args
 
 from ..models.errors import KubestowError
-from ..models.study_row import StudyRow
+from ..models.results.study_row import StudyRow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 Format = Literal["parquet", "csv"]
 
 COLUMNS: Final = tuple(field.alias or name for name, field in StudyRow.model_fields.items())
-"""Names of the columns, in order: the fields of `models.study_row.StudyRow` as JSON spells them."""
+"""Names of the columns, in order: the fields of `models.results.study_row.StudyRow` as JSON spells them."""
 
 INSTALL: Final = "pip install 'kubestow[study]'"
 

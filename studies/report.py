@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..models.study_report import FailedRun, StudyReport
+from ..models.results.study_report import FailedRun, StudyReport
 from .folder import StudyFolder
 from .results import Result, answers_of, results_of
 from .statistics.bootstrap import Bootstrap

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from ..models.study import ERROR
+from ..models.results.study import ERROR
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ..models.study_row import StudyRow
+    from ..models.results.study_row import StudyRow
 
 
 @dataclass(frozen=True)

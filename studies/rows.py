@@ -6,8 +6,8 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import __version__
-from ..models.study import ERROR
-from ..models.study_row import StudyRow
+from ..models.results.study import ERROR
+from ..models.results.study_row import StudyRow
 
 if TYPE_CHECKING:
     from .plan import Run

@@ -13,7 +13,7 @@ from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
 from ..models.inputs.changes import ChangeSet, UseProfile
 from ..models.kubernetes.features import FeatureGates
-from ..models.study_row import StudyRow
+from ..models.results.study_row import StudyRow
 from ..planners.comparison.what_if import settled
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
 from .rows import Solved, about_run, failed

@@ -12,7 +12,7 @@ import pytest
 
 import kubestow
 from kubestow.cli import main
-from kubestow.models.schemas import DOCUMENTS, schema
+from kubestow.models.results.schemas import DOCUMENTS, schema
 
 ROOT = Path(kubestow.__path__[0])
 

@@ -13,8 +13,8 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from ...models import tiers
-from ...models.fit import Fit, FitNode, Fitting
 from ...models.progress import unwatched
+from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
 from .fit_gangs import are_plain, plain_pods_first
 

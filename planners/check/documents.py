@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
-from ...models.drain import Drain
 from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.plan import Comparison, Limits, Plan
-from ...models.rebalance import Rebalance
+from ...models.results.drain import Drain
+from ...models.results.rebalance import Rebalance
 from .answers import Finding, check_answer
 from .comparisons import check_comparison
 from .moves import check_drain, check_rebalance

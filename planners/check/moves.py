@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
     from ...framework.state.moves import Change
-    from ...models.drain import Drain
     from ...models.plan import Tier
-    from ...models.rebalance import Rebalance, Rebalancing
+    from ...models.results.drain import Drain
+    from ...models.results.rebalance import Rebalance, Rebalancing
     from ...models.snapshot import Snapshot
 
 _EVERY_STEP: Final = "every step passes every filter and keeps every budget"

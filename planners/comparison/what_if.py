@@ -10,8 +10,16 @@ from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.lifecycle.recount import counted_anew
 from ...models.progress import unwatched
+from ...models.results.what_if import (
+    MadeAgain,
+    Round,
+    TierValue,
+    WhatIf,
+    WhatIfPod,
+    WhatIfScenario,
+    WhatIfTier,
+)
 from ...models.tiers import importance
-from ...models.what_if import MadeAgain, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
 from ...simulation.daemons import daemons_on
 from ...solver.api import SolveOptions, solve_both
 
@@ -23,8 +31,8 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier
     from ...models.progress import Watch
+    from ...models.results.what_if import Fate
     from ...models.snapshot import Snapshot
-    from ...models.what_if import Fate
     from ...solver.options import ProgressCallback
 
 _PODS: Final = "pods"

@@ -29,8 +29,8 @@ from .timeline import event_rows
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...models.study import Study
-    from ...models.study_report import StudyReport
+    from ...models.results.study import Study
+    from ...models.results.study_report import StudyReport
     from ...solver.plans.outcome import SolvedRound
     from .reading import Rounds, Simulated
     from .timeline import Timeline

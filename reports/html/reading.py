@@ -10,7 +10,7 @@ from pydantic.alias_generators import to_camel
 
 from ...models.errors import InputError
 from ...models.plan import Comparison, Plan, Upgrade
-from ...models.study import Study
+from ...models.results.study import Study
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

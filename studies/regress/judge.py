@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ...models.inputs.suite import is_beyond
-from ...models.regress import JudgedRound, JudgedTier, Verdict
+from ...models.results.regress import JudgedRound, JudgedTier, Verdict
 from ...planners.comparison.compare import is_worse
 
 if TYPE_CHECKING:

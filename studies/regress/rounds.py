@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Literal
 
 from ...models.inputs.suite import KnownInstance
 from ...models.plan import Tier
-from ...models.regress import JudgedInstance
-from ...models.study import ERROR
+from ...models.results.regress import JudgedInstance
+from ...models.results.study import ERROR
 from ..batch import study
 from .judge import judged, limits_of
 from .update import best_of, first_known
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ...models.inputs.suite import KnownTier, SuiteRound
-    from ...models.study import StudiedInstance
+    from ...models.results.study import StudiedInstance
     from ...solver.options import SolveOptions
 
 Vectors = dict[Literal["greedy", "optimal"], tuple[Tier, ...]]

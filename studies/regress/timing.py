@@ -16,7 +16,7 @@ from statistics import median
 from typing import TYPE_CHECKING, Final
 
 from ...models.errors import KubestowError
-from ...models.regress import TimedInstance, Timing
+from ...models.results.regress import TimedInstance, Timing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -18,7 +18,7 @@ from itertools import combinations
 from math import comb
 from typing import TYPE_CHECKING
 
-from ...models.study_report import Contest
+from ...models.results.study_report import Contest
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

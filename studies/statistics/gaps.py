@@ -15,12 +15,12 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...models.study_report import TierGap
+from ...models.results.study_report import TierGap
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...models.study_row import StudyRow
+    from ...models.results.study_row import StudyRow
     from ..results import Answer
     from .bootstrap import Bootstrap
 

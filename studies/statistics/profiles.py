@@ -16,7 +16,7 @@ from __future__ import annotations
 from math import inf, isfinite
 from typing import TYPE_CHECKING, Final
 
-from ...models.study_report import Profile, ProfilePoint
+from ...models.results.study_report import Profile, ProfilePoint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...models.study_report import GreedyShare
+from ...models.results.study_report import GreedyShare
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -14,7 +14,7 @@ from __future__ import annotations
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from ...models.study_report import Survival, SurvivalStep
+from ...models.results.study_report import Survival, SurvivalStep
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

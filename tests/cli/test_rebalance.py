@@ -7,7 +7,7 @@ from click.testing import CliRunner
 from support.builders import cluster, manifest, node
 
 from kubestow.cli import main
-from kubestow.models.rebalance import Rebalance
+from kubestow.models.results.rebalance import Rebalance
 from kubestow.reports.figures import front
 
 GANG, HALF = "rebalance-gang", "rebalance-half-used"

@@ -17,7 +17,7 @@ from support.sweeps import few_or_all
 
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
-from kubestow.models.study import Study
+from kubestow.models.results.study import Study
 from kubestow.reports.study import CSV_COLUMNS, conclusion
 from kubestow.solver.api import solve_both
 from kubestow.solver.options import SolveOptions

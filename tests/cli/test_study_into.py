@@ -12,7 +12,7 @@ from support.traces import event, openb_tables, pod, written
 
 import kubestow as ks
 from kubestow.cli import main
-from kubestow.models.study_report import StudyReport
+from kubestow.models.results.study_report import StudyReport
 from kubestow.reports.study_progress import StudyProgress, describe, duration
 from kubestow.reports.study_statistics import CSV_COLUMNS
 

@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubestow.cli import main
-from kubestow.models.schemas import DOCUMENTS, schema
+from kubestow.models.results.schemas import DOCUMENTS, schema
 
 CASE = {
     "id": "a-node-comes",

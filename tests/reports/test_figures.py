@@ -6,8 +6,8 @@ from support.builders import cluster, node, pod
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.plan import Stats, Tier
+from kubestow.models.results.study import StudiedInstance, StudiedTier, Study
 from kubestow.models.search_point import SearchPoint
-from kubestow.models.study import StudiedInstance, StudiedTier, Study
 from kubestow.reports.figures import draw, gaps, progress, tiers, timeline, utilisation
 from kubestow.reports.html.answers import search_progress
 from kubestow.reports.html.reading import Rounds

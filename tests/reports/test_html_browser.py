@@ -11,8 +11,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.models.results.study import StudiedInstance, StudiedTier, Study
 from kubestow.models.search_point import SearchPoint
-from kubestow.models.study import StudiedInstance, StudiedTier, Study
 from kubestow.planners.comparison.compare import compare, compared
 from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.html.page import round_page, simulation_page, study_page

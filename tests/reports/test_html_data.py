@@ -18,7 +18,7 @@ from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan, Stats, Tier, Unschedulable
-from kubestow.models.study import StudiedInstance, Study
+from kubestow.models.results.study import StudiedInstance, Study
 from kubestow.planners.comparison.compare import compared
 from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.figures import tiers

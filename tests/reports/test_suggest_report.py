@@ -4,7 +4,7 @@ import io
 
 import pytest
 
-from kubestow.models.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
+from kubestow.models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from kubestow.reports.layout import show
 from kubestow.reports.suggest import suggest_report
 

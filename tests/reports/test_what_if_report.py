@@ -4,7 +4,7 @@ import io
 
 from support.what_if import changed, cluster, node, pod
 
-from kubestow.models.what_if import WhatIf
+from kubestow.models.results.what_if import WhatIf
 from kubestow.planners.comparison.what_if import what_if
 from kubestow.reports.layout import show
 from kubestow.reports.what_if import what_if_report

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubestow.models.study_row import StudyRow
+from kubestow.models.results.study_row import StudyRow
 from kubestow.studies.results import answers_of, results_of
 from kubestow.studies.statistics.bootstrap import Bootstrap
 from kubestow.studies.statistics.contests import contests, sign_test

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from kubestow.models.study_row import StudyRow
+from kubestow.models.results.study_row import StudyRow
 from kubestow.studies.rows import Solved, about_run
 
 

@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ....models import tiers
-from ....models.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
 from ....models.inputs.changes import RemoveNode
 from ....models.inputs.purchases import MILLION
 from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
 from ....models.progress import unwatched
-from ....models.provision import BoughtNodes, PurchaseTier
-from ....models.rebalance import Unmovable
+from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
+from ....models.results.provision import BoughtNodes, PurchaseTier
+from ....models.results.rebalance import Unmovable
 from ....solver.options import SolveOptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
 from ...disruption.rebalance.document import rebalancing

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ....models import tiers
 from ....models.inputs.purchases import MILLION
 from ....models.progress import unwatched
-from ....models.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
+from ....models.results.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
 from ....solver.options import SolveOptions
 from .master import PRICE
 from .search import search

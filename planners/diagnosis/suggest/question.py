@@ -17,7 +17,7 @@ from ....framework.rules.groups import group_of
 from ....models.errors import KubestowError, is_interrupt
 from ....models.eviction_limits import EvictionLimits
 from ....models.progress import unwatched
-from ....models.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
+from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from ....solver.api import solve_round
 from ....solver.plans.document import limits_of
 from ..why.subjects import find_subject, group_subject
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
     from ....models.plan import Plan
     from ....models.progress import Watch
+    from ....models.results.suggest import SuggestAnswer
     from ....models.snapshot import Snapshot
-    from ....models.suggest import SuggestAnswer
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import SolvedRound
     from ..why.reasons import Subject

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....models.drain import Remedy
 from ....models.kubernetes.budgets import Scales, fill_status
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
+from ....models.results.drain import Remedy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

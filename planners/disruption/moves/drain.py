@@ -14,9 +14,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.movable import WITH_NODE, WORDS
-from ....models.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
 from ....models.errors import is_interrupt
 from ....models.progress import unwatched
+from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
 from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from . import in_name_order
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from ....models.drain import Obstacle, Verdict
     from ....models.progress import Watch
+    from ....models.results.drain import Obstacle, Verdict
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .task import Task

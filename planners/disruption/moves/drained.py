@@ -10,8 +10,8 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ....framework.state.moves import Bind, Cordon, Leave, Uncordon
-from ....models.drain import Stage
 from ....models.moves import Batch, Move
+from ....models.results.drain import Stage
 from ....solver.plans.replay import ReplayFailure
 from .replay import follow
 

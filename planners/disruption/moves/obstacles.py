@@ -17,7 +17,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import wanted_room
 from ....framework.rules.eviction_budgets import charged
-from ....models.drain import Obstacle, Shortage
+from ....models.results.drain import Obstacle, Shortage
 from .budget_remedies import remedies
 
 if TYPE_CHECKING:

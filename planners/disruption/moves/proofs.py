@@ -15,7 +15,7 @@ import numpy as np
 
 from ....framework.rules.eviction_budgets import charged
 from ....framework.rules.groups import group_of
-from ....models.drain import Obstacle
+from ....models.results.drain import Obstacle
 from .every_order import EveryOrder
 from .obstacles import closed_budgets, lack_of_places, lack_of_room, unmovable
 

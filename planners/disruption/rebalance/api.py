@@ -10,7 +10,7 @@ from ....encoders.build import build_problem
 from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import Watch, unwatched
-from ....models.rebalance import FrontPoint, Rebalance, Unmovable
+from ....models.results.rebalance import FrontPoint, Rebalance, Unmovable
 from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome

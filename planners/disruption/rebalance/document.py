@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ....models.moves import Move
 from ....models.plan import Binding, Tier
-from ....models.rebalance import Rebalancing
+from ....models.results.rebalance import Rebalancing
 from ..moves.replay import replay
 from ..moves.steps import steps_of
 from .decoding import batches

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import Watch, unwatched
-from ....models.rebalance import FrontPoint
+from ....models.results.rebalance import FrontPoint
 from ....solver.model.cp_solver import cp_solver
 from .decoding import outcome_of
 from .document import tiers_of

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....framework.vocabulary.arrays import Ints
     from ....models.kubernetes.node import Node
-    from ....models.rebalance import MoveGoal
+    from ....models.results.rebalance import MoveGoal
     from ....models.snapshot import Snapshot
 
 

@@ -10,11 +10,11 @@ from support.storage import claim as volume_claim
 from support.storage import volume
 
 from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
-from kubestow.models.drain import Shortage
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.recount import counted_anew
 from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import unwatched
+from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.drained import check_drained, faults_of_drain
 from kubestow.planners.disruption.moves.every_order import EveryOrder

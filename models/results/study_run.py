@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .plan_model import PlanModel
+from ..plan_model import PlanModel
 
 
 class StudySession(PlanModel):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from .plan import Limits
-from .plan_model import PlanModel
+from ..plan import Limits
+from ..plan_model import PlanModel
 
 SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
 """A best plan places it as it is; there is something that helps; nothing in the menu does; time was out."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from .moves import Move, MoveStep
-from .plan import Binding
-from .plan_model import PlanModel
+from ..moves import Move, MoveStep
+from ..plan import Binding
+from ..plan_model import PlanModel
 from .provision import BoughtNodes, PurchaseTier
 from .rebalance import Unmovable
 

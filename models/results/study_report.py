@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from .plan import Sense
-from .plan_model import PlanModel
+from ..plan import Sense
+from ..plan_model import PlanModel
 
 
 class GreedyShare(PlanModel):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
-from .plan import Eviction, Limits, Stats, Unschedulable
-from .plan_model import PlanModel
+from ..plan import Eviction, Limits, Stats, Unschedulable
+from ..plan_model import PlanModel
 
 
 class FitNode(PlanModel):

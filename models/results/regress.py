@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from .plan import Sense
-from .plan_model import PlanModel
+from ..plan import Sense
+from ..plan_model import PlanModel
 
 Verdict = Literal["contradiction", "worse", "incomplete", "better", "tighter", "equal"]
 """What a scheduler's vector is beside the best known one.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Literal
 
-from .moves import Move, MoveStep
-from .plan import Binding, Stats, Tier
-from .plan_model import PlanModel
+from ..moves import Move, MoveStep
+from ..plan import Binding, Stats, Tier
+from ..plan_model import PlanModel
 
 MoveGoal = Literal["admit", "free-nodes", "cheapest", "spread", "pack"]
 """What moves are for (docs/rebalance.md)."""

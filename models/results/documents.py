@@ -11,8 +11,8 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from .plan import Limits
-from .plan_model import PlanModel
+from ..plan import Limits
+from ..plan_model import PlanModel
 
 
 class Verdict(PlanModel):

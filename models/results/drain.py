@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
-from .moves import Batch, MoveStep
-from .plan_model import PlanModel
+from ..moves import Batch, MoveStep
+from ..plan_model import PlanModel
 
 Verdict = Literal["possible", "impossible", "undecided"]
 """`possible` with steps that were replayed, `impossible` with a proof, `undecided` with neither."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from ..plan import Comparison, Plan, Upgrade
 from .consolidation import Consolidation
 from .documents import Checked, Explanation, HintVerdict, QueueReplay, SimulationSummary, Trace, WhyAnswer
 from .drain import Drain
 from .fit import Fit
-from .plan import Comparison, Plan, Upgrade
 from .provision import Provision
 from .rebalance import Rebalance
 from .regress import Regression
@@ -20,7 +20,7 @@ from .suggest import SuggestDocument
 from .what_if import WhatIf
 
 if TYPE_CHECKING:
-    from .plan_model import PlanModel
+    from ..plan_model import PlanModel
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from .plan import Plan, Sense
-from .plan_model import PlanModel
+from ..plan import Plan, Sense
+from ..plan_model import PlanModel
 
 
 class BoughtNodes(PlanModel):
