@@ -84,6 +84,20 @@ MOVED: Final[dict[str, str]] = {
     "models.study_run": "models.results.study_run",
     "models.suggest": "models.results.suggest",
     "models.what_if": "models.results.what_if",
+    "instances.documents": "instances.parsing.documents",
+    "instances.files": "instances.parsing.files",
+    "instances.json_keys": "instances.parsing.json_keys",
+    "instances.json_lists": "instances.parsing.json_lists",
+    "instances.json_text": "instances.parsing.json_text",
+    "instances.lean": "instances.parsing.lean",
+    "instances.objects": "instances.parsing.objects",
+    "instances.packed_stream": "instances.parsing.packed_stream",
+    "instances.rows": "instances.parsing.rows",
+    "instances.scalars": "instances.parsing.scalars",
+    "instances.simulator_export": "instances.parsing.simulator_export",
+    "instances.unknown_fields": "instances.parsing.unknown_fields",
+    "instances.yaml_text": "instances.parsing.yaml_text",
+    "instances.scenario_reader": "instances.parsing.field_reader",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

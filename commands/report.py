@@ -97,8 +97,8 @@ def report(
     loads nothing: the cluster by zone and rack, both schedulers beside each other, what moved and why. A plan
     is replayed on its instance first.
     """
-    from ..instances.documents import the_document
-    from ..instances.files import read_file
+    from ..instances.parsing.documents import the_document
+    from ..instances.parsing.files import read_file
     from ..reports.html.reading import WANTED, Rounds, Simulated, read_document
 
     if output is None and plot is None:
@@ -164,8 +164,8 @@ def _page(
 
 def _proven(read: Document, whys: Sequence[str]) -> dict[str, str]:
     """Read the answers about pods that wait."""
-    from ..instances.documents import the_document
-    from ..instances.files import read_file
+    from ..instances.parsing.documents import the_document
+    from ..instances.parsing.files import read_file
     from ..reports.html.reading import Rounds
     from ..reports.html.whys import read_whys
 
@@ -177,7 +177,7 @@ def _proven(read: Document, whys: Sequence[str]) -> dict[str, str]:
 
 
 def _timelines(read: Document, log: str | None) -> dict[str, Timeline] | None:
-    from ..instances.files import read_file
+    from ..instances.parsing.files import read_file
     from ..reports.html.reading import Simulated
     from ..reports.html.timeline import timelines
 

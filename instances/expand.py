@@ -23,7 +23,7 @@ from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
 from .crowds import MOST_PODS
-from .objects import Objects
+from .parsing.objects import Objects
 
 
 def expand_controllers(objects: Objects) -> None:

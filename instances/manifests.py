@@ -48,10 +48,10 @@ from ..models.kubernetes.storage import (
 from ..models.memory import no_collection
 from ..models.progress import Watch, unwatched
 from ..models.snapshot import Snapshot
-from .documents import read_documents
 from .expand import expand_controllers
-from .files import read_files
-from .objects import OBJECTS_UNHEARD, Objects
+from .parsing.documents import read_documents
+from .parsing.files import read_files
+from .parsing.objects import OBJECTS_UNHEARD, Objects
 
 
 def load_snapshot(

@@ -12,7 +12,7 @@ from ..models.validation import check, check_new, read
 if TYPE_CHECKING:
     from ..models.kubernetes.config import KubeSchedulerConfiguration
     from ..models.kubernetes.meta import KubeObject
-    from .scenario_reader import Section
+    from .parsing.field_reader import Section
 
 
 def one_object(

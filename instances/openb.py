@@ -29,10 +29,10 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.progress import Watch, unwatched
 from ..models.snapshot import Snapshot
 from .device_objects import device_claim, device_class, resource_slice
-from .files import read_file
 from .manifests import snapshot_of
 from .openb_options import OpenbOptions
-from .rows import Row, rows_of
+from .parsing.files import read_file
+from .parsing.rows import Row, rows_of
 
 DRIVER = "gpu.openb.example.com"
 GPU_MILLI = "example.com/gpu-milli"

@@ -8,10 +8,10 @@ from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.memory import no_collection
 from ..models.progress import Watch, unwatched
 from .clock import EPOCH
-from .documents import read_documents
-from .files import read_files
-from .lean import lean
-from .objects import Objects
+from .parsing.documents import read_documents
+from .parsing.files import read_files
+from .parsing.lean import lean
+from .parsing.objects import Objects
 
 
 def raw_objects(path: str | Path, watch: Watch = unwatched) -> list[dict[str, Any]]:

@@ -14,9 +14,9 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.validation import read
 from .clock import DEFAULT_START, EPOCH, Clock
-from .documents import read_documents
-from .files import read_files
-from .json_text import read_json
+from .parsing.documents import read_documents
+from .parsing.files import read_files
+from .parsing.json_text import read_json
 
 _OPERATIONS: Final = get_args(Operation)
 _OF_A_POD: Final = ("fail", "bound", "activate")

@@ -9,7 +9,7 @@ from ..models.kubernetes.node import ZONE, Node
 from .one_object import object_in
 
 if TYPE_CHECKING:
-    from .scenario_reader import Section
+    from .parsing.field_reader import Section
 
 
 def read_autoscaler(section: Section) -> Autoscaler:

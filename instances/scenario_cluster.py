@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..models.kubernetes.node import ZONE
 from .crowds import MOST_PODS
-from .files import read_files
 from .manifests import parse_snapshot
+from .parsing.files import read_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
-    from .scenario_reader import Section
+    from .parsing.field_reader import Section
 
 HOST: Final = "kubernetes.io/hostname"
 

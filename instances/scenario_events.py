@@ -28,7 +28,7 @@ from .one_object import object_in
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from .scenario_reader import Section
+    from .parsing.field_reader import Section
 
 _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 

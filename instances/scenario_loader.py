@@ -14,13 +14,13 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.validation import check, read
 from .clock import DEFAULT_START, EPOCH
 from .crowds import refuse_crowds
-from .documents import the_document
-from .files import read_file
+from .parsing.documents import the_document
+from .parsing.field_reader import REQUIRED, Section
+from .parsing.files import read_file
 from .scenario_autoscaler import read_autoscaler
 from .scenario_cluster import read_cluster
 from .scenario_events import read_event
 from .scenario_nodes import refuse_unknown_nodes
-from .scenario_reader import REQUIRED, Section
 from .scenario_trace import Trace, load_sktrace
 
 if TYPE_CHECKING:

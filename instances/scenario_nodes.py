@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from ..models.inputs.scenario import Autoscaler, Cordon, Drain, Put, TimedEvent, Zone
 from ..models.kubernetes.node import Node
 from ..models.snapshot import Snapshot
-from .scenario_reader import Section
+from .parsing.field_reader import Section
 
 
 def refuse_unknown_nodes(

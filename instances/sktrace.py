@@ -23,13 +23,13 @@ from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.kinds import find_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from .packed_stream import PackedStream
+from .parsing.packed_stream import PackedStream
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from .packed_stream import Readable
+    from .parsing.packed_stream import Readable
 
 _VERSION: Final = 2
 

@@ -6,10 +6,10 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
-from .documents import the_document
-from .files import read_file
+from .parsing.documents import the_document
+from .parsing.field_reader import Section
+from .parsing.files import read_file
 from .raw_objects import plain
-from .scenario_reader import Section
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,9 +9,9 @@ from ..models.inputs.template import Template
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import PodGroup
-from .documents import read_documents
-from .files import read_files
-from .objects import Objects
+from .parsing.documents import read_documents
+from .parsing.files import read_files
+from .parsing.objects import Objects
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
-    from .packed_stream import Readable
+    from .parsing.packed_stream import Readable
     from .scenario_cluster import ClusterSource
     from .sktrace import Item
 

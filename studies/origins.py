@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import orjson
 
-from ..instances.files import read_files
 from ..instances.generators.registry import generate
 from ..instances.manifests import parse_snapshot, snapshot_of
 from ..instances.openb import openb_objects, read_openb
+from ..instances.parsing.files import read_files
 from ..instances.trace_rounds import objects_at, round_of
 from ..models.errors import InputError
 

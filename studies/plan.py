@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
-from ..instances.files import read_file
+from ..instances.parsing.files import read_file
 from ..instances.what_if.file import load_changes, load_profile
 from .origins import Instance, digest_of, there
 from .sources import instances_of

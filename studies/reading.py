@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from pydantic import ValidationError
 
-from ..instances.documents import the_document
-from ..instances.files import read_file
+from ..instances.parsing.documents import the_document
+from ..instances.parsing.files import read_file
 from ..instances.raw_objects import plain
 from ..models.errors import InputError
 from ..models.inputs.study_file import OpenbFiles, Source, StudyFile, StudyPart, Variant

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..instances import catalogue
-from ..instances.files import read_files
 from ..instances.generators.registry import family_of
+from ..instances.parsing.files import read_files
 from ..models.errors import InputError, KubestowError
 from .origins import Files, Generated, Instance, beside, digest_of
 from .trace_sources import instances_of_openb, instances_of_trace

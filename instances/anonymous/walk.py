@@ -12,7 +12,7 @@ from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_request
 from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
-from ..unknown_fields import Part, shape_of, spellings
+from ..parsing.unknown_fields import Part, shape_of, spellings
 from .roles import DROP, NAMES_OF_THEIR_OWN, holds_text, role_of
 from .texts import Texts
 

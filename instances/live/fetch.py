@@ -7,7 +7,7 @@ from typing import Any, Final
 from ...models.errors import KubestowError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.progress import Watch, unwatched
-from ..lean import lean
+from ..parsing.lean import lean
 from .client import Client, Refused
 from .discovery import ASKED, Served, discover
 from .pages import pages

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE
-from ..documents import the_document
-from ..files import read_file
 from ..manifests import snapshot_of
+from ..parsing.documents import the_document
+from ..parsing.field_reader import Section
+from ..parsing.files import read_file
 from ..raw_objects import plain
-from ..scenario_reader import Section
 from .bundled import locate
 from .karpenter import offers_of
 

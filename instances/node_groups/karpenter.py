@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE
-from ..scenario_reader import Section
+from ..parsing.field_reader import Section
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

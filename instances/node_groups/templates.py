@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from ..documents import read_documents
-from ..files import read_files
+from ..parsing.documents import read_documents
+from ..parsing.files import read_files
 from ..raw_objects import plain
 from .bundled import locate
 from .file import KIND, read_catalogue

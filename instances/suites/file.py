@@ -12,10 +12,10 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.tiers import PREFERENCES
 from .. import catalogue
-from ..documents import the_document
-from ..files import read_file
+from ..parsing.documents import the_document
+from ..parsing.field_reader import Section
+from ..parsing.files import read_file
 from ..raw_objects import plain
-from ..scenario_reader import Section
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -11,8 +11,8 @@ from ...models.errors import KubestowError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
 from ...models.progress import Watch, unwatched
-from ..files import read_files
 from ..manifests import parse_snapshot
+from ..parsing.files import read_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

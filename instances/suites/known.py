@@ -7,10 +7,10 @@ from typing import Any
 
 from ...models.inputs.suite import KnownInstance, KnownTier, is_beyond
 from ...models.tiers import sense_of
-from ..documents import the_document
-from ..files import read_file
+from ..parsing.documents import the_document
+from ..parsing.field_reader import REQUIRED, Section
+from ..parsing.files import read_file
 from ..raw_objects import plain
-from ..scenario_reader import REQUIRED, Section
 
 SCHEDULERS = ("greedy", "optimal")
 

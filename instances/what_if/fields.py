@@ -16,7 +16,7 @@ from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.validation import check, read, title
-from ..unknown_fields import unknown_fields
+from ..parsing.unknown_fields import unknown_fields
 from .references import find, with_object
 
 if TYPE_CHECKING:

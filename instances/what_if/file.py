@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.inputs import changes
 from ...models.inputs.changes import Change, ChangeSet
 from ...models.kubernetes.node import ZONE
-from ..documents import the_document
-from ..files import read_file
+from ..parsing.documents import the_document
+from ..parsing.field_reader import Section
+from ..parsing.files import read_file
 from ..raw_objects import plain
-from ..scenario_reader import Section
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -21,8 +21,8 @@ from ...models.inputs.changes import (
     UseProfile,
     ZoneDown,
 )
-from ..documents import read_documents
 from ..node_groups.templates import load_templates
+from ..parsing.documents import read_documents
 from ..raw_objects import plain
 from .file import load_profile
 

@@ -22,7 +22,7 @@ from ...models.lifecycle.surplus import ordinal_of, who_goes_first
 from ...models.validation import title
 from ..crowds import MOST_PODS
 from ..expand import expand_workload
-from ..objects import Objects
+from ..parsing.objects import Objects
 from .references import find, with_object
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from ...instances.documents import the_document
-from ...instances.files import read_file
+from ...instances.parsing.documents import the_document
+from ...instances.parsing.files import read_file
 from ...models.errors import InputError
 from ...models.plan import Plan
 from ...models.validation.creation.names import label_name, subdomain

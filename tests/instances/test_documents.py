@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubestow.instances import documents as documents_room
-from kubestow.instances.documents import read_documents
-from kubestow.instances.json_text import read_json
+from kubestow.instances.parsing import documents as documents_room
+from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.json_text import read_json
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.quantity import SpelledFloat, parse_quantity
 

@@ -8,10 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubestow.instances import catalogue, expand, files, scenarios
-from kubestow.instances.documents import read_documents
-from kubestow.instances.files import read_files
+from kubestow.instances import catalogue, expand, scenarios
 from kubestow.instances.manifests import load_snapshot, snapshot_of
+from kubestow.instances.parsing import files
+from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.files import read_files
 from kubestow.models.errors import InputError, KubestowError
 
 POD = json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {}}).encode()

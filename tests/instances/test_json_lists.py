@@ -6,9 +6,9 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from kubestow.instances import json_lists, json_text, objects
-from kubestow.instances.json_lists import Items, read_long_list
 from kubestow.instances.manifests import parse_snapshot
+from kubestow.instances.parsing import json_lists, json_text, objects
+from kubestow.instances.parsing.json_lists import Items, read_long_list
 from kubestow.models.errors import InputError
 
 PODS = [

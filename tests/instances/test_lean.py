@@ -5,10 +5,10 @@ import json
 import pytest
 
 from kubestow.instances import catalogue
-from kubestow.instances.documents import read_documents
-from kubestow.instances.files import read_files
-from kubestow.instances.lean import lean
-from kubestow.instances.unknown_fields import unknown_fields
+from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.files import read_files
+from kubestow.instances.parsing.lean import lean
+from kubestow.instances.parsing.unknown_fields import unknown_fields
 from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
 from kubestow.models.kubernetes.kinds import find_kind
 from kubestow.models.kubernetes.pod import Pod

@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from support.paths import DATA
 
-from kubestow.instances.documents import read_documents
-from kubestow.instances.scalars import key, plain, tagged
+from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.scalars import key, plain, tagged
 
 DATA = DATA
 TEXTS = json.loads((DATA / "scalars.json").read_text())

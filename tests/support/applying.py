@@ -8,8 +8,8 @@ from contextlib import closing
 from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
-from kubestow.instances.documents import read_documents
 from kubestow.instances.manifests import load_snapshot
+from kubestow.instances.parsing.documents import read_documents
 
 METHODS = {"get": "GET", "create": "POST", "delete": "DELETE", "patch": "PATCH"}
 LOOKS = 20

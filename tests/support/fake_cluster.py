@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-from kubestow.instances.documents import read_documents
-from kubestow.instances.files import read_files
+from kubestow.instances.parsing.documents import read_documents
+from kubestow.instances.parsing.files import read_files
 from kubestow.models.kubernetes.kinds import KINDS
 
 PLURALS = {"CSIStorageCapacity": "csistoragecapacities"}

@@ -9,7 +9,7 @@ from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, registrations
 from kubestow.framework.hints.verdicts import judge
 from kubestow.framework.vocabulary.releases import RELEASES
-from kubestow.instances.files import read_files
+from kubestow.instances.parsing.files import read_files
 from kubestow.instances.recordings import read_cases
 from kubestow.models.kubernetes.config import ARGUMENTS, PluginArgs
 from kubestow.models.kubernetes.features import FeatureGates

@@ -9,7 +9,7 @@ from support.paths import DATA
 
 import kubestow
 from kubestow.framework.queue.replay import replay
-from kubestow.instances.files import read_files
+from kubestow.instances.parsing.files import read_files
 from kubestow.instances.recordings import read_timelines
 
 FILE = DATA / "queue" / "timelines.json.gz"

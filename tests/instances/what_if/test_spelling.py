@@ -3,7 +3,7 @@
 import pytest
 from support.paths import ROOT
 
-from kubestow.instances.documents import the_document
+from kubestow.instances.parsing.documents import the_document
 from kubestow.instances.what_if.file import load_changes, read_changes
 from kubestow.instances.what_if.options import changes_of
 from kubestow.models.errors import KubestowError

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO, Final, NoReturn
 
-from ..models.errors import InputError, KubestowError
-from ..models.progress import Watch, unwatched
+from ...models.errors import InputError, KubestowError
+from ...models.progress import Watch, unwatched
 
 STANDARD_INPUT = "-"
 _SUFFIXES = (".yaml", ".yml", ".json")

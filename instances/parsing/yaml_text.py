@@ -13,8 +13,8 @@ from typing import Any, Final
 
 import yaml
 
-from ..models.errors import InputError
-from ..models.progress import Watch, unwatched
+from ...models.errors import InputError
+from ...models.progress import Watch, unwatched
 from .files import reading
 from .scalars import key, plain, tagged
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from ..models.errors import InputError
+from ...models.errors import InputError
 
 _KINDS: Final = {
     "namespaces": ("v1", "Namespace"),

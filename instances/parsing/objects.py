@@ -4,16 +4,16 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeVar
 
-from ..models.errors import InputError
-from ..models.kubernetes.base import Kept
-from ..models.kubernetes.config import KubeSchedulerConfiguration
-from ..models.kubernetes.defaulting import default_pod
-from ..models.kubernetes.kinds import KINDS, find_kind
-from ..models.kubernetes.meta import KubeObject, generated_name
-from ..models.kubernetes.pod import Pod
-from ..models.progress import Watch, unwatched
-from ..models.validation import check, check_new, read, title
-from .clock import Clock
+from ...models.errors import InputError
+from ...models.kubernetes.base import Kept
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.defaulting import default_pod
+from ...models.kubernetes.kinds import KINDS, find_kind
+from ...models.kubernetes.meta import KubeObject, generated_name
+from ...models.kubernetes.pod import Pod
+from ...models.progress import Watch, unwatched
+from ...models.validation import check, check_new, read, title
+from ..clock import Clock
 from .json_lists import Items
 from .simulator_export import as_list
 from .unknown_fields import UnknownFields, explained

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from pydantic import BaseModel
 
-from ..models.kubernetes.annotations import READ_ANNOTATIONS
-from ..models.kubernetes.meta import ObjectMeta
-from ..models.kubernetes.storage import PersistentVolumeSpec
-from ..models.kubernetes.upstream_fields import UNREAD_FIELDS
-from ..models.kubernetes.volumes import Volume
+from ...models.kubernetes.annotations import READ_ANNOTATIONS
+from ...models.kubernetes.meta import ObjectMeta
+from ...models.kubernetes.storage import PersistentVolumeSpec
+from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
+from ...models.kubernetes.volumes import Volume
 from .unknown_fields import Shape, shape_of
 
 # Fields of earlier versions that models read although they keep nothing under that name.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
-from ..models.errors import InputError, KubestowError
+from ...models.errors import InputError, KubestowError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

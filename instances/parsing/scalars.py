@@ -17,7 +17,7 @@ from functools import lru_cache
 from math import inf, isfinite
 from typing import Any, Final
 
-from ..models.kubernetes.quantity import SpelledFloat
+from ...models.kubernetes.quantity import SpelledFloat
 
 # The letters y and n alone, which that library takes for truth values, are text here: most other libraries
 # write such a text without quotation marks, and kubectl never does.

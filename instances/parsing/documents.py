@@ -5,8 +5,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from ..models.errors import InputError
-from ..models.progress import Watch, unwatched
+from ...models.errors import InputError
+from ...models.progress import Watch, unwatched
 from .json_text import read_json_documents
 from .yaml_text import read_yaml
 

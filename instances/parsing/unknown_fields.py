@@ -13,9 +13,9 @@ from typing import Any, Final, NamedTuple, get_args
 from pydantic import AliasChoices, BaseModel
 from pydantic.fields import FieldInfo
 
-from ..models.errors import InputError
-from ..models.kubernetes.resource_api import Device
-from ..models.kubernetes.upstream_fields import UNREAD_FIELDS
+from ...models.errors import InputError
+from ...models.kubernetes.resource_api import Device
+from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
 
 _MOST_NOTES: Final = 5
 # Parts of earlier versions, which the models read in the shape of the newest one.

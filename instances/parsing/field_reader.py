@@ -4,9 +4,9 @@ from collections.abc import Callable, Mapping, Sequence
 from math import isfinite
 from typing import Any, Final, TypeVar
 
-from ..models.errors import InputError
-from ..models.inputs.scenario import SECOND
-from ..models.kubernetes.base import parse_duration
+from ...models.errors import InputError
+from ...models.inputs.scenario import SECOND
+from ...models.kubernetes.base import parse_duration
 
 T = TypeVar("T")
 

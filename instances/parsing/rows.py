@@ -4,7 +4,7 @@ import csv
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NoReturn
 
-from ..models.errors import InputError
+from ...models.errors import InputError
 
 # As many as an int64 has.
 _DIGITS = 18

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import orjson
 
-from ..models.errors import InputError
+from ...models.errors import InputError
 from .json_keys import may_have_lost_a_key, repeated_key
 from .json_lists import LONG, read_long_list
 

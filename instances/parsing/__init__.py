@@ -1,0 +1,1 @@
+"""Readers of files, YAML, JSON, CSV and MessagePack."""
