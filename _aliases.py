@@ -98,6 +98,9 @@ MOVED: Final[dict[str, str]] = {
     "instances.unknown_fields": "instances.parsing.unknown_fields",
     "instances.yaml_text": "instances.parsing.yaml_text",
     "instances.scenario_reader": "instances.parsing.field_reader",
+    "instances.openb": "instances.traces.openb",
+    "instances.openb_options": "instances.traces.openb_options",
+    "instances.sktrace": "instances.traces.sktrace",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -7,9 +7,9 @@ from typing import Any
 
 from kubestow.instances.generated import contested, packing
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.openb import load_openb
-from kubestow.instances.openb_options import OpenbOptions
 from kubestow.instances.racks import racks
+from kubestow.instances.traces.openb import load_openb
+from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import WORDS, load_solver, solve

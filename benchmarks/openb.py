@@ -4,8 +4,8 @@ import os
 from pathlib import Path
 from typing import Any
 
-from kubestow.instances.openb import load_openb
-from kubestow.instances.openb_options import OpenbOptions
+from kubestow.instances.traces.openb import load_openb
+from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
 from .contest import HOW_TO_READ, columns, contest, present, raw

@@ -17,13 +17,13 @@ from ..models.kubernetes.pod import Pod
 from ..models.validation import title
 from .crowds import MOST_PODS, pods_of
 from .one_object import one_object
-from .sktrace import TraceReader, opened
+from .traces.sktrace import TraceReader, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
 
-    from .sktrace import Item
+    from .traces.sktrace import Item
 
 
 @dataclass(frozen=True, slots=True)

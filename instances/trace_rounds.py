@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..models.errors import InputError
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.pod import Pod
-from .sktrace import TraceReader, opened
+from .traces.sktrace import TraceReader, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .parsing.packed_stream import Readable
     from .scenario_cluster import ClusterSource
-    from .sktrace import Item
+    from .traces.sktrace import Item
 
 
 class Scanned(NamedTuple):

@@ -15,16 +15,16 @@ import orjson
 
 from ..instances.generators.registry import generate
 from ..instances.manifests import parse_snapshot, snapshot_of
-from ..instances.openb import openb_objects, read_openb
 from ..instances.parsing.files import read_files
 from ..instances.trace_rounds import objects_at, round_of
+from ..instances.traces.openb import openb_objects, read_openb
 from ..models.errors import InputError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ..instances.openb_options import OpenbOptions
     from ..instances.scenario_cluster import ClusterSource
+    from ..instances.traces.openb_options import OpenbOptions
     from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
 

@@ -6,12 +6,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..instances import catalogue
-from ..instances.openb import read_openb
-from ..instances.openb_options import OpenbOptions
 from ..instances.parsing.field_reader import Section
 from ..instances.parsing.files import read_files
 from ..instances.scenario_cluster import ClusterSource, read_cluster
 from ..instances.trace_rounds import scan
+from ..instances.traces.openb import read_openb
+from ..instances.traces.openb_options import OpenbOptions
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal
 
-from ..models.errors import KubestowError
-from .crowds import MOST_PODS
+from ...models.errors import KubestowError
+from ..crowds import MOST_PODS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

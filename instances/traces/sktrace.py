@@ -18,18 +18,18 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
-from ..models.errors import InputError
-from ..models.inputs.scenario import SECOND
-from ..models.kubernetes.kinds import find_kind
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod
-from .parsing.packed_stream import PackedStream
+from ...models.errors import InputError
+from ...models.inputs.scenario import SECOND
+from ...models.kubernetes.kinds import find_kind
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ..parsing.packed_stream import PackedStream
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from .parsing.packed_stream import Readable
+    from ..parsing.packed_stream import Readable
 
 _VERSION: Final = 2
 

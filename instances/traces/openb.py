@@ -24,15 +24,15 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from ..models.errors import InputError
-from ..models.kubernetes.features import FeatureGates
-from ..models.progress import Watch, unwatched
-from ..models.snapshot import Snapshot
-from .device_objects import device_claim, device_class, resource_slice
-from .manifests import snapshot_of
+from ...models.errors import InputError
+from ...models.kubernetes.features import FeatureGates
+from ...models.progress import Watch, unwatched
+from ...models.snapshot import Snapshot
+from ..device_objects import device_claim, device_class, resource_slice
+from ..manifests import snapshot_of
+from ..parsing.files import read_file
+from ..parsing.rows import Row, rows_of
 from .openb_options import OpenbOptions
-from .parsing.files import read_file
-from .parsing.rows import Row, rows_of
 
 DRIVER = "gpu.openb.example.com"
 GPU_MILLI = "example.com/gpu-milli"

@@ -1,0 +1,1 @@
+"""Public trace formats: openb and SimKube."""
