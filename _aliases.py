@@ -101,6 +101,12 @@ MOVED: Final[dict[str, str]] = {
     "instances.openb": "instances.traces.openb",
     "instances.openb_options": "instances.traces.openb_options",
     "instances.sktrace": "instances.traces.sktrace",
+    "instances.scenario_autoscaler": "instances.scenarios.autoscaler",
+    "instances.scenario_cluster": "instances.scenarios.cluster",
+    "instances.scenario_events": "instances.scenarios.events",
+    "instances.scenario_loader": "instances.scenarios.loader",
+    "instances.scenario_nodes": "instances.scenarios.nodes",
+    "instances.scenario_trace": "instances.scenarios.trace",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -147,7 +147,7 @@ def simulate(
         A file, or the name of a bundled scenario.
     """
     from ..instances import catalogue, scenarios
-    from ..instances.scenario_loader import load_scenario
+    from ..instances.scenarios.loader import load_scenario
     from ..models.kubernetes.features import FeatureGates
     from ..planners.comparison.simulate import OptimalScheduler
     from ..simulation.engine import Simulation

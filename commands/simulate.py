@@ -89,7 +89,7 @@ def simulate(
     is the same to the byte.
     """
     from ..instances import catalogue, scenarios
-    from ..instances.scenario_loader import load_scenario
+    from ..instances.scenarios.loader import load_scenario
     from ..models.kubernetes.features import FeatureGates
     from ..reports.output_file import output_file
     from ..reports.simulation import simulation_report

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot
     from .parsing.packed_stream import Readable
-    from .scenario_cluster import ClusterSource
+    from .scenarios.cluster import ClusterSource
     from .traces.sktrace import Item
 
 

@@ -23,7 +23,7 @@ from ..models.errors import InputError
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ..instances.scenario_cluster import ClusterSource
+    from ..instances.scenarios.cluster import ClusterSource
     from ..instances.traces.openb_options import OpenbOptions
     from ..models.kubernetes.features import FeatureGates
     from ..models.snapshot import Snapshot

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ..instances import catalogue
 from ..instances.parsing.field_reader import Section
 from ..instances.parsing.files import read_files
-from ..instances.scenario_cluster import ClusterSource, read_cluster
+from ..instances.scenarios.cluster import ClusterSource, read_cluster
 from ..instances.trace_rounds import scan
 from ..instances.traces.openb import read_openb
 from ..instances.traces.openb_options import OpenbOptions

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
 from kubestow.instances.parsing.files import unpack
 from kubestow.instances.recordings import read_cases, read_timelines
-from kubestow.instances.scenario_loader import load_scenario
+from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.errors import InputError
 
 TERM = {"topologyKey": "zone", "labelSelector": {"matchExpressions": [{"key": "a", "operator": "Exists"}]}}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubestow.instances.scenario_loader import load_scenario
+from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.errors import InputError
 
 GOOD = """

@@ -9,8 +9,8 @@ from support.paths import ROOT
 from support.simulating import Run
 from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 
-from kubestow.instances.scenario_loader import load_scenario
-from kubestow.instances.scenario_trace import load_sktrace
+from kubestow.instances.scenarios.loader import load_scenario
+from kubestow.instances.scenarios.trace import load_sktrace
 from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs.scenario import SECOND, Delete, Put
 from kubestow.models.kubernetes.annotations import RUNS_FOR

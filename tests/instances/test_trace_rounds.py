@@ -9,7 +9,7 @@ import pytest
 from support.paths import ROOT
 from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 
-from kubestow.instances.scenario_cluster import ClusterSource
+from kubestow.instances.scenarios.cluster import ClusterSource
 from kubestow.instances.trace_rounds import objects_at, round_of, scan
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.scenario import SECOND

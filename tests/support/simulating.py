@@ -4,7 +4,7 @@ from collections import Counter
 from dataclasses import replace
 
 from kubestow.instances import catalogue, scenarios
-from kubestow.instances.scenario_loader import load_scenario
+from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.inputs.scenario import Put
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.pod import Pod

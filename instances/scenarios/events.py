@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..models.inputs.scenario import (
+from ...models.inputs.scenario import (
     SECOND,
     Action,
     Arrivals,
@@ -18,17 +18,17 @@ from ..models.inputs.scenario import (
     TimedEvent,
     Zone,
 )
-from ..models.kubernetes.kinds import KINDS
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.node import ZONE
-from ..models.kubernetes.pod import Pod
-from .crowds import MOST_PODS, pods_of
-from .one_object import object_in
+from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.node import ZONE
+from ...models.kubernetes.pod import Pod
+from ..crowds import MOST_PODS, pods_of
+from ..one_object import object_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from .parsing.field_reader import Section
+    from ..parsing.field_reader import Section
 
 _SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 

@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.kubernetes.node import ZONE
-from .crowds import MOST_PODS
-from .manifests import parse_snapshot
-from .parsing.files import read_files
+from ...models.kubernetes.node import ZONE
+from ..crowds import MOST_PODS
+from ..manifests import parse_snapshot
+from ..parsing.files import read_files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
     from datetime import datetime
     from pathlib import Path
 
-    from ..models.kubernetes.features import FeatureGates
-    from ..models.snapshot import Snapshot
-    from .parsing.field_reader import Section
+    from ...models.kubernetes.features import FeatureGates
+    from ...models.snapshot import Snapshot
+    from ..parsing.field_reader import Section
 
 HOST: Final = "kubernetes.io/hostname"
 

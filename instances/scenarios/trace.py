@@ -9,21 +9,21 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ..models.errors import InputError
-from ..models.inputs.scenario import SECOND, Delete, Put, TimedEvent
-from ..models.kubernetes.annotations import RUNS_FOR
-from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod
-from ..models.validation import title
-from .crowds import MOST_PODS, pods_of
-from .one_object import one_object
-from .traces.sktrace import TraceReader, opened
+from ...models.errors import InputError
+from ...models.inputs.scenario import SECOND, Delete, Put, TimedEvent
+from ...models.kubernetes.annotations import RUNS_FOR
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.validation import title
+from ..crowds import MOST_PODS, pods_of
+from ..one_object import one_object
+from ..traces.sktrace import TraceReader, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
 
-    from .traces.sktrace import Item
+    from ..traces.sktrace import Item
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,10 +3,10 @@
 import re
 from collections.abc import Sequence
 
-from ..models.inputs.scenario import Autoscaler, Cordon, Drain, Put, TimedEvent, Zone
-from ..models.kubernetes.node import Node
-from ..models.snapshot import Snapshot
-from .parsing.field_reader import Section
+from ...models.inputs.scenario import Autoscaler, Cordon, Drain, Put, TimedEvent, Zone
+from ...models.kubernetes.node import Node
+from ...models.snapshot import Snapshot
+from ..parsing.field_reader import Section
 
 
 def refuse_unknown_nodes(

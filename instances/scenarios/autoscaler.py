@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, get_args
 
-from ..models.inputs.scenario import Autoscaler, Expander, NodeGroup
-from ..models.kubernetes.node import ZONE, Node
-from .one_object import object_in
+from ...models.inputs.scenario import Autoscaler, Expander, NodeGroup
+from ...models.kubernetes.node import ZONE, Node
+from ..one_object import object_in
 
 if TYPE_CHECKING:
-    from .parsing.field_reader import Section
+    from ..parsing.field_reader import Section
 
 
 def read_autoscaler(section: Section) -> Autoscaler:

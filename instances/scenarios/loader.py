@@ -6,28 +6,28 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ..models.errors import KubestowError
-from ..models.inputs.scenario import SECOND, Pace, Scenario
-from ..models.kubernetes.base import parse_timestamp
-from ..models.kubernetes.config import KubeSchedulerConfiguration
-from ..models.kubernetes.features import FeatureGates
-from ..models.validation import check, read
-from .clock import DEFAULT_START, EPOCH
-from .crowds import refuse_crowds
-from .parsing.documents import the_document
-from .parsing.field_reader import REQUIRED, Section
-from .parsing.files import read_file
-from .scenario_autoscaler import read_autoscaler
-from .scenario_cluster import read_cluster
-from .scenario_events import read_event
-from .scenario_nodes import refuse_unknown_nodes
-from .scenario_trace import Trace, load_sktrace
+from ...models.errors import KubestowError
+from ...models.inputs.scenario import SECOND, Pace, Scenario
+from ...models.kubernetes.base import parse_timestamp
+from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.features import FeatureGates
+from ...models.validation import check, read
+from ..clock import DEFAULT_START, EPOCH
+from ..crowds import refuse_crowds
+from ..parsing.documents import the_document
+from ..parsing.field_reader import REQUIRED, Section
+from ..parsing.files import read_file
+from .autoscaler import read_autoscaler
+from .cluster import read_cluster
+from .events import read_event
+from .nodes import refuse_unknown_nodes
+from .trace import Trace, load_sktrace
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from datetime import datetime
 
-    from ..models.snapshot import Snapshot
+    from ...models.snapshot import Snapshot
 
     Cluster = Callable[[FeatureGates], Snapshot]
     """Reads a cluster for a scheduler with these gates off."""
