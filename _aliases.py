@@ -107,6 +107,9 @@ MOVED: Final[dict[str, str]] = {
     "instances.scenario_loader": "instances.scenarios.loader",
     "instances.scenario_nodes": "instances.scenarios.nodes",
     "instances.scenario_trace": "instances.scenarios.trace",
+    "instances.generated": "instances.generators.generated",
+    "instances.racks": "instances.generators.racks",
+    "instances.trees": "instances.generators.trees",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

@@ -14,7 +14,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.index.cluster import Cluster
 from kubestow.framework.state.state import State
 from kubestow.framework.vocabulary.status import Status
-from kubestow.instances import generated
+from kubestow.instances.generators import generated
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.snapshot import Snapshot
 

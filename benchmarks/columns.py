@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 from unittest import mock
 
-from kubestow.instances.generated import deployments, packing
+from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.snapshot import Snapshot

@@ -3,7 +3,7 @@
 from time import process_time
 from typing import Any
 
-from kubestow.instances.generated import half_used
+from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by

@@ -3,7 +3,7 @@
 from time import process_time
 from typing import Any
 
-from kubestow.instances.generated import pool
+from kubestow.instances.generators.generated import pool
 from kubestow.instances.manifests import snapshot_of
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 

@@ -7,7 +7,7 @@ from typing import Any
 from kubestow.encoders import encode
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import deployments
+from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 
 from .registry import BenchSpec, Column, register

@@ -11,7 +11,7 @@ from typing import Any
 from kubestow.encoders import encode
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import deployments
+from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import solve
 from kubestow.solver.options import Progress, SolveOptions

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from kubestow.instances.generated import deployments
+from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 
 from .contest import Result, contest, raw, told

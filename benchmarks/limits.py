@@ -5,9 +5,9 @@ import time
 from dataclasses import replace
 from typing import Any
 
-from kubestow.instances.generated import contested, packing
+from kubestow.instances.generators.generated import contested, packing
+from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
 from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.kubernetes.kube_version import KubeVersion

@@ -7,7 +7,7 @@ from statistics import median
 from typing import Any
 
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.plans.greedy_baseline import greedy_outcome

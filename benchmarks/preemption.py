@@ -13,7 +13,7 @@ from kubestow.framework.cycle.preemption import dry_run
 from kubestow.framework.cycle.runtime import Framework, framework_for
 from kubestow.framework.state.state import State
 from kubestow.framework.vocabulary.status import Code
-from kubestow.instances import generated
+from kubestow.instances.generators import generated
 
 from .baseline import load
 from .registry import BenchSpec, Column, register

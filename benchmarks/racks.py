@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kubestow.instances import racks
+from kubestow.instances.generators import racks
 from kubestow.instances.manifests import snapshot_of
 
 from .contest import HOW_TO_READ, columns, contest, present, raw

@@ -3,7 +3,7 @@
 from time import process_time
 from typing import Any
 
-from kubestow.instances.generated import half_used
+from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.results.rebalance import MoveGoal, Rebalancing
 from kubestow.planners.disruption.rebalance.api import rebalance

@@ -3,7 +3,7 @@
 from time import process_time
 from typing import Any
 
-from kubestow.instances import generated
+from kubestow.instances.generators import generated
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions

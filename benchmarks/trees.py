@@ -6,8 +6,8 @@ from dataclasses import replace
 from statistics import quantiles
 from typing import Any, Final
 
+from kubestow.instances.generators.trees import tree
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.trees import tree
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.solver.api import SolveOptions, load_solver, solve_both
 

@@ -3,7 +3,7 @@
 from time import process_time
 from typing import Any
 
-from kubestow.instances import generated
+from kubestow.instances.generators import generated
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.options import SolveOptions
 

@@ -11,7 +11,7 @@ from support.builders import budget, cluster, node, pod
 from support.proof import PLENTY
 
 import kubestow
-from kubestow.instances.generated import deployments, packing
+from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.manifests import snapshot_of
 
 ROOT = Path(kubestow.__file__).parent

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.inputs.generator import Family, Knob, Value
-from .. import generated
-from ..racks import racks
-from ..trees import tree
-from . import constrained
+from . import constrained, generated
 from .devices import SHARING
 from .plain import plain
+from .racks import racks
+from .trees import tree
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

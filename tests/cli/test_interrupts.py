@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 
 # Each run is a fork of one process that has loaded everything. The step that is named sends the signal.
 SCRIPT = """

@@ -13,8 +13,8 @@ from kubestow.encoders.domains.master import domain_masters
 from kubestow.encoders.terms import Terms
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
+from kubestow.instances.generators.trees import tree
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.trees import tree
 from kubestow.models.kubernetes.kube_version import KubeVersion
 
 NODES = [node(name, cpu="3").label(rack=name, block=name[0]) for name in ("a1", "a2", "b1")]

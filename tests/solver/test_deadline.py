@@ -9,7 +9,7 @@ from support.search_params import search_with
 from support.strategies import small
 
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import SolveOptions, solve, solve_both, solve_greedy_round, solve_round

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import SolveOptions, solve_both
 from kubestow.solver.search import tier_search as search
@@ -14,7 +14,7 @@ from kubestow.solver.search import tier_search as search
 # A process of its own: the signal must reach nobody else who runs tests.
 SCRIPT = """
 import json, os, signal, threading
-from kubestow.instances.generated import deployments
+from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import solve
 from kubestow.solver.options import SolveOptions
@@ -47,7 +47,7 @@ def test_the_best_plan_so_far_is_the_answer():
 AFTERWARDS = """
 import os, signal, time
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
+from kubestow.instances.generators.racks import racks
 from kubestow.solver.api import solve
 from kubestow.solver.options import SolveOptions
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.planners.comparison.compare import compare
 from kubestow.reports.html.page import round_page

@@ -19,8 +19,8 @@ from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import opening
 from kubestow.framework.workload.v1_36.alike import Alike
 from kubestow.framework.workload.v1_36.attempt import attempt, take_off
+from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
 
 RELEASE = "1.36"
 

@@ -13,9 +13,9 @@ from support.strategies import SMALL, generate
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import deployments, packing
+from kubestow.instances.generators.generated import deployments, packing
+from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
 from kubestow.models import tiers
 from kubestow.solver.lns.params import DEFAULT, LnsParams
 from kubestow.solver.lns.search import LargeNeighbourhoodSearch

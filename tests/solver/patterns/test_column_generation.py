@@ -11,7 +11,7 @@ from support.proof import OPTIONS, PLENTY
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.model.round_model import Completion, RoundModel

@@ -16,7 +16,7 @@ from support.search_params import search_with
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.linear import HIGHEST, LOWEST
 from kubestow.framework.build import build_cluster
-from kubestow.instances.generated import packing
+from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import solve_both

@@ -7,8 +7,8 @@ from support.builders import cluster, node, pod
 from support.device_rounds import small_devices
 
 from kubestow.framework.build import build_cluster
+from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
 from kubestow.solver.plans import effort
 from kubestow.solver.plans.effort import Spent, seconds_to_finish
 from kubestow.solver.plans.greedy_baseline import greedy_outcome

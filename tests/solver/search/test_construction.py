@@ -10,9 +10,9 @@ from support.strategies import SMALL, generate
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave, Mark, bound_nodes
-from kubestow.instances.generated import deployments, packing
+from kubestow.instances.generators.generated import deployments, packing
+from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.instances.racks import racks
 from kubestow.solver.ordering.decoding import complete
 from kubestow.solver.plans.apply import new_allocations
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
