@@ -120,7 +120,8 @@ class Problem:
     Attributes
     ----------
     optional : frozenset of int
-        Nodes that are there only where the solution buys them (`planners/capacity/provision`). Nothing runs on one but
+        Nodes that are there only where the solution buys them (`planners/capacity/provision`). Nothing runs
+        on one but
         its DaemonSets' pods.
     """
 

@@ -1,6 +1,7 @@
 """How many copies of a pod, or of a gang, fit into a cluster: the most by proof, and greedy's number.
 
-The copies are a level of their own in one round with all that stands and waits (`models.inputs.template`); the most
+The copies are a level of their own in one round with all that stands and waits (`models.inputs.template`);
+the most
 that fit is the value of that level's first tier. The round has more copies than fit, so the tier is not bound
 by their number: while all are placed, twice as many are tried. Source: docs/fit.md.
 """

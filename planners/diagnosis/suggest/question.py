@@ -60,7 +60,8 @@ def suggest(
     Parameters
     ----------
     names : sequence of str or None
-        Waiting pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves out, those
+        Waiting pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
+        out, those
         that are alike as one.
     search : SolveOptions
         `time_limit` is for everything.

@@ -7,7 +7,8 @@ optimum let no pattern of a type be worth more than z_t, every plan keeps, for w
     Σ_c π_c·placed_c <= Σ_n z_t(n)·(1 − free[n])
 
 since what stands on a node in the end is a pattern. That is one more row of the sums
-(`planners.disruption.rebalance.sums`). The bound on z_t is CP-SAT's own, so the row holds whatever the master's
+(`planners.disruption.rebalance.sums`). The bound on z_t is CP-SAT's own, so the row holds whatever the
+master's
 tolerances.
 
 Source: Gilmore and Gomory, A linear programming approach to the cutting-stock problem.
