@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..instances.live.fetch import Fetch
-    from ..models.progress import Watch
+    from ..models.progress import ProgressListener
 
 
 @click.command(
@@ -94,7 +94,7 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
 
 
 @contextmanager
-def _fetching(namespace: str, choices: Mapping[str, Any], watch: Watch) -> Iterator[Fetch]:
+def _fetching(namespace: str, choices: Mapping[str, Any], watch: ProgressListener) -> Iterator[Fetch]:
     from ..instances.live.cluster import connected
     from ..instances.live.fetch import Fetch
 

@@ -8,7 +8,7 @@ and the search for an order ask of it.
 from __future__ import annotations
 
 from ..models.memory import no_collection
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from . import (
     capacity,
     composite_pod_groups,
@@ -55,7 +55,7 @@ ENCODERS: list[Family] = [
 __all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
 
 
-def encode(problem: Problem, prefer: str = "none", watch: Watch = unwatched) -> Context:
+def encode(problem: Problem, prefer: str = "none", watch: ProgressListener = unwatched) -> Context:
     """Build the model of a round with every family that it uses; `watch` hears of the families done."""
     with no_collection():
         ctx = Context(problem)

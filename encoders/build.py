@@ -16,7 +16,7 @@ from ..framework.rules.eviction_limits import spared
 from ..framework.rules.eviction_units import preemptor_nodes, unit_group, units
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from . import ENCODERS
 from .dra.build import device_problem
 from .dra.problem import may_merge
@@ -35,7 +35,9 @@ if TYPE_CHECKING:
 _PODS_UNHEARD: Final = 1024
 
 
-def build_problem(cluster: Cluster, watch: Watch = unwatched, mobility: Mobility | None = None) -> Problem:
+def build_problem(
+    cluster: Cluster, watch: ProgressListener = unwatched, mobility: Mobility | None = None
+) -> Problem:
     """Group the pods of a round into classes, and find who may leave; `watch` hears of both.
 
     Parameters
@@ -138,7 +140,7 @@ def _victim_classes(
     state: State,
     groups: dict[Hashable, list[int]],
     static: dict[Hashable, Bools],
-    watch: Watch,
+    watch: ProgressListener,
 ) -> tuple[VictimClass, ...]:
     """Running pods below a preemptor that could come to their node, grouped by what they cost and free.
 

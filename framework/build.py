@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..models.memory import no_collection
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
 from .index.cluster import Cluster
 from .index.matchers import LabelClass, MatcherIndex
@@ -28,7 +28,9 @@ _PODS_UNHEARD: Final = 1024
 _SOME: Final = "some"
 
 
-def build_cluster(snapshot: Snapshot, watch: Watch = unwatched, *, like: Cluster | None = None) -> Cluster:
+def build_cluster(
+    snapshot: Snapshot, watch: ProgressListener = unwatched, *, like: Cluster | None = None
+) -> Cluster:
     """Return the index of a snapshot, with its pods classified; `watch` hears of the pods done.
 
     Parameters
@@ -42,7 +44,7 @@ def build_cluster(snapshot: Snapshot, watch: Watch = unwatched, *, like: Cluster
     return cluster
 
 
-def classify(cluster: Cluster, watch: Watch = unwatched) -> None:
+def classify(cluster: Cluster, watch: ProgressListener = unwatched) -> None:
     """Number the count classes and classes of a cluster's pods, and index the former."""
     label_classes: dict[Hashable, int] = {}
     units: dict[Hashable, int] = {}

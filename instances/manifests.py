@@ -46,7 +46,7 @@ from ..models.kubernetes.storage import (
     VolumeAttachment,
 )
 from ..models.memory import no_collection
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
 from .expand import expand_controllers
 from .parsing.documents import read_documents
@@ -60,7 +60,7 @@ def load_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Snapshot:
     """Read a snapshot from files.
 
@@ -75,7 +75,7 @@ def load_snapshot(
         Whether Deployments, ReplicaSets, StatefulSets and Jobs get the pods that they lack, as pending ones.
     feature_gates : FeatureGates, optional
         Which features are on; all by default.
-    watch : Watch
+    watch : ProgressListener
         Hears of the bytes read and the objects validated.
 
     Raises
@@ -104,7 +104,7 @@ def parse_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Snapshot:
     """Read a snapshot from the contents of files, each after its name; otherwise as `load_snapshot`."""
     objects = Objects(watch)
@@ -130,7 +130,7 @@ def snapshot_of(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Snapshot:
     """Make a snapshot of raw objects, as read from JSON; otherwise as `load_snapshot`."""
     objects = Objects()

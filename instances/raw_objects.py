@@ -6,7 +6,7 @@ from typing import Any
 from ..models.kubernetes.quantity import SpelledFloat
 from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.memory import no_collection
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from .clock import EPOCH
 from .parsing.documents import read_documents
 from .parsing.files import read_files
@@ -14,7 +14,7 @@ from .parsing.lean import lean
 from .parsing.objects import Objects
 
 
-def raw_objects(path: str | Path, watch: Watch = unwatched) -> list[dict[str, Any]]:
+def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[dict[str, Any]]:
     """Return the objects in a file or folder without the fields that no model reads, each once.
 
     At the end there is a SnapshotInfo with the time of the round, since what is dropped may have the newest

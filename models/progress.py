@@ -1,25 +1,25 @@
-"""How far a long step is: the one interface by which every room reports it."""
+"""The progress interface that every long-running step reports to."""
 
 from typing import Protocol
 
 
-class Watch(Protocol):
-    """Called now and then by steps that may take long; it may raise to end the step.
+class ProgressListener(Protocol):
+    """Called periodically during a long step.
 
-    A step is left in no defined state by what is raised: its result is lost.
+    It may raise to abort the step, whose partial result must then be discarded.
     """
 
     def __call__(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Hear of a step.
+        """Receive a progress update.
 
         Parameters
         ----------
         phase : str
-            What is being done, of what: `greedy: pods`, `reading cluster.yaml: bytes`.
+            The step and its unit: `greedy: pods`, `reading cluster.yaml: bytes`.
         done, total : int
-            How much of it; a total of 0 is not known.
+            Units finished and expected; the total is 0 if unknown.
         """
 
 
 def unwatched(phase: str, done: int = 0, total: int = 0) -> None:
-    """Ignore how far a step is."""
+    """Ignore a progress update."""

@@ -8,7 +8,7 @@ import orjson
 import yaml
 
 from ..models.errors import KubestowError
-from ..models.progress import Watch, unwatched
+from ..models.progress import ProgressListener, unwatched
 from .output_file import output_file
 from .snapshot_file import packed, snapshot_file
 
@@ -20,7 +20,7 @@ _UNHEARD = 1000
 
 
 def write_manifests(
-    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: Watch = unwatched
+    objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = unwatched
 ) -> None:
     """Write objects to a file that stays only when it is whole; `-` is standard output.
 
@@ -73,7 +73,7 @@ def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
         raise KubestowError(f"{folder}: has {min(there)} already; --force writes it anew")
 
 
-def _heard(objects: Iterable[Mapping[str, Any]], watch: Watch) -> Iterable[Mapping[str, Any]]:
+def _heard(objects: Iterable[Mapping[str, Any]], watch: ProgressListener) -> Iterable[Mapping[str, Any]]:
     for number, item in enumerate(objects):
         if number % _UNHEARD == 0:
             watch("writing: objects", number)

@@ -22,7 +22,7 @@ _MIB: Final = 1 << 20
 
 
 class Step(NamedTuple):
-    """How far a step is, as a `models.progress.Watch` hears of it."""
+    """How far a step is, as a `models.progress.ProgressListener` hears of it."""
 
     phase: str
     done: int = 0
@@ -47,7 +47,7 @@ class Listener(Protocol):
         """Hear of the search."""
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Hear of a step, as a `models.progress.Watch`."""
+        """Hear of a step, as a `models.progress.ProgressListener`."""
 
 
 class Silence:

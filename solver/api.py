@@ -31,14 +31,14 @@ from .plans.objective import valuate
 from .plans.outcome import SolvedRound
 from .plans.replay import replay
 from .record import progress_of
-from .warm import COLD, Warmth
+from .warm import COLD, WarmStart
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..framework.index.cluster import Cluster
     from ..framework.state.state import State
-    from ..models.progress import Watch
+    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from .decomposition.search import RoundResult
     from .plans.objective import ObjectiveVector
@@ -52,7 +52,7 @@ def solve(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Plan:
     """Find the provably best round of a cluster.
 
@@ -62,7 +62,7 @@ def solve(
     options : SolveOptions, optional
     progress : callable, optional
         Hears of the tiers while they are searched.
-    watch : Watch
+    watch : ProgressListener
         Hears of what comes before and after: pods indexed, pods that greedy has tried, steps replayed.
 
     Returns
@@ -86,7 +86,7 @@ def solve_round(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
     known: Outcome | None = None,
     after: SolvedRound | None = None,
@@ -115,7 +115,7 @@ def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
 
 
 def solve_greedy_round(
-    snapshot: Snapshot, prefer: str = "none", *, watch: Watch = unwatched, waited: float = 0.0
+    snapshot: Snapshot, prefer: str = "none", *, watch: ProgressListener = unwatched, waited: float = 0.0
 ) -> SolvedRound:
     """Run the greedy baseline as `solve_greedy` does, for callers that go on with more than the plan."""
     return _Round(snapshot, SolveOptions(prefer=prefer), watch, waited).greedy()
@@ -126,7 +126,7 @@ def solve_both(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
     known: Outcome | None = None,
 ) -> tuple[Plan, Plan]:
@@ -158,7 +158,7 @@ class _Round:
         self,
         snapshot: Snapshot,
         options: SolveOptions,
-        watch: Watch,
+        watch: ProgressListener,
         waited: float,
         after: SolvedRound | None = None,
         like: Cluster | None = None,
@@ -222,7 +222,7 @@ class _Round:
                     progress,
                     self._start,
                     watch=self._watch,
-                    warmth=self._warmth(),
+                    warm_start=self._warm_start(),
                 )
         except BaseException as error:
             if not is_interrupt(error):
@@ -231,9 +231,9 @@ class _Round:
 
         return round_unsearched(cluster, candidate, self._options.prefer, interrupted=True)
 
-    def _warmth(self) -> Warmth:
+    def _warm_start(self) -> WarmStart:
         """Return what the round before leaves for this one."""
-        return COLD if self._after is None else Warmth.of(self._after, self._cluster)
+        return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
     def _search_limit(self) -> float:
         """Return the seconds from the start after which the best plan is put in words."""

@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING
 from ..models.progress import unwatched
 
 if TYPE_CHECKING:
-    from ..models.progress import Watch
+    from ..models.progress import ProgressListener
 
 
 class OutOfTime(Exception):
     """The time is up in the middle of a step, whose result is lost."""
 
 
-def until(deadline: float, watch: Watch = unwatched) -> Watch:
+def until(deadline: float, watch: ProgressListener = unwatched) -> ProgressListener:
     """Return a watch that ends what it watches once a time has come.
 
     Parameters
     ----------
     deadline : float
         On the monotonic clock.
-    watch : Watch
+    watch : ProgressListener
         Hears of the step before.
     """
 

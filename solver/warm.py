@@ -1,4 +1,4 @@
-"""What a round leaves for the one after it, where the two differ little.
+"""Warm starts: reuse of one round's results in a similar round.
 
 In a simulation, and in variants of one instance, most objects of a round are those of the round before it.
 Three things are used again, each only as far as it can be seen to hold:
@@ -49,8 +49,8 @@ class KnownBound:
 
 
 @dataclass(frozen=True)
-class Warmth:
-    """What a search may begin with, beside greedy's outcome.
+class WarmStart:
+    """An initial plan and known bounds for a search.
 
     Attributes
     ----------
@@ -63,13 +63,13 @@ class Warmth:
     bounds: tuple[KnownBound, ...] = ()
 
     @classmethod
-    def of(cls, before: SolvedRound, cluster: Cluster) -> Warmth:
-        """Return what a round leaves for that of another cluster, under the same options."""
+    def of(cls, before: SolvedRound, cluster: Cluster) -> WarmStart:
+        """Derive a warm start from an earlier round that was solved with the same options."""
         return cls(start_from(before, cluster), tuple(bounds_from(before, cluster)))
 
 
-COLD: Final = Warmth()
-"""What a round begins with that follows none."""
+COLD: Final = WarmStart()
+"""The empty warm start."""
 
 
 def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:

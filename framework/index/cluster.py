@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.pod import Pod
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..vocabulary import names
 from ..vocabulary.arrays import Bools, Ints
@@ -119,7 +119,7 @@ class Cluster:
     unit_pods: list[int]
 
     def __init__(
-        self, snapshot: Snapshot, watch: Watch = unwatched, *, like: "Cluster | None" = None
+        self, snapshot: Snapshot, watch: ProgressListener = unwatched, *, like: "Cluster | None" = None
     ) -> None:
         self.snapshot = snapshot
         self.gates = snapshot.feature_gates.known_to(snapshot.kube_version)
@@ -173,7 +173,7 @@ class Cluster:
             and self._selectors.select_alike(other._selectors)  # noqa: SLF001
         )
 
-    def _read_pods(self, watch: Watch) -> tuple[tuple[PodInfo, ...], list[Requests]]:
+    def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
         readings = self.readings
         gates, now = self.gates, self.snapshot.now
         sidecars = gates.enabled("SidecarContainers")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ...models.errors import KubestowError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
 from ..cycle.budget_ledger import Ledger
@@ -77,7 +77,7 @@ class _Moment:
 
 
 def explain(
-    snapshot: Snapshot, name: str, *, alone: bool = False, watch: Watch = unwatched
+    snapshot: Snapshot, name: str, *, alone: bool = False, watch: ProgressListener = unwatched
 ) -> dict[str, Any]:
     """Explain one pod.
 
@@ -89,7 +89,7 @@ def explain(
     alone : bool
         Whether the pod is tried before all others, in the state of the input, instead of at its turn in the
         queue, after the pods before it were placed.
-    watch : Watch
+    watch : ProgressListener
         Hears of the pods indexed.
 
     Returns

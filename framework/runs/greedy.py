@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ..cycle.budget_ledger import Ledger
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.kinds import kind_of
@@ -61,7 +61,7 @@ class GreedyOutcome:
     passes: int = 0
 
 
-def run_to_quiescence(cluster: "Cluster", watch: Watch = unwatched) -> GreedyOutcome:
+def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = unwatched) -> GreedyOutcome:
     """Run passes over the pending pods until one changes nothing; `watch` hears of the pods tried."""
     run = _Run(cluster, watch)
     while run.one_pass():
@@ -70,7 +70,7 @@ def run_to_quiescence(cluster: "Cluster", watch: Watch = unwatched) -> GreedyOut
 
 
 class _Run:
-    def __init__(self, cluster: "Cluster", watch: Watch) -> None:
+    def __init__(self, cluster: "Cluster", watch: ProgressListener) -> None:
         self._cluster = cluster
         self._watch = watch
         self._ledger = Ledger(cluster)

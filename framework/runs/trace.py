@@ -7,7 +7,7 @@ against later pods of the same or lower priority.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
 from ..cycle.budget_ledger import Ledger
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..workload.outcome import GroupCycle
 
 
-def trace(snapshot: Snapshot, watch: Watch = unwatched) -> dict[str, Any]:
+def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, Any]:
     """Return the contract's document for one pass over a snapshot; `watch` hears of the cycles.
 
     Raises
@@ -41,7 +41,7 @@ def trace(snapshot: Snapshot, watch: Watch = unwatched) -> dict[str, Any]:
     return trace_cluster(cluster, watch)
 
 
-def trace_cluster(cluster: Cluster, watch: Watch = unwatched) -> dict[str, Any]:
+def trace_cluster(cluster: Cluster, watch: ProgressListener = unwatched) -> dict[str, Any]:
     """Return the contract's document for one pass over a cluster."""
     state, ledger = opening(cluster), Ledger(cluster)
     cycles: list[dict[str, Any]] = []

@@ -8,7 +8,7 @@ import orjson
 from pydantic import BaseModel
 
 from ...models.kubernetes.kinds import find_kind
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, Texts
 from .walk import rewritten
 from .words import Words, ordinal
@@ -101,7 +101,7 @@ class Anonymiser:
 
 
 def anonymous(
-    objects: Iterable[Mapping[str, Any]], anonymiser: Anonymiser, watch: Watch = unwatched
+    objects: Iterable[Mapping[str, Any]], anonymiser: Anonymiser, watch: ProgressListener = unwatched
 ) -> Iterator[dict[str, Any]]:
     """Yield objects with other names, in their order; `watch` hears how far this is.
 

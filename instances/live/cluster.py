@@ -7,7 +7,7 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..manifests import snapshot_of
 from .client import Client
@@ -73,7 +73,7 @@ def live_snapshot(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Snapshot:
     """Read a snapshot from a live cluster; otherwise as `manifests.load_snapshot`.
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ..parsing.lean import lean
 from .client import Client, Refused
 from .discovery import ASKED, Served, discover
@@ -26,7 +26,7 @@ class Fetch:
     client : Client
     namespace : str, optional
         The only namespace whose objects are listed; all by default. What has no namespace is listed whole.
-    watch : Watch
+    watch : ProgressListener
         Hears of every page.
 
     Attributes
@@ -39,7 +39,7 @@ class Fetch:
         The resources that the cluster serves and does not let be listed.
     """
 
-    def __init__(self, client: Client, namespace: str = "", watch: Watch = unwatched) -> None:
+    def __init__(self, client: Client, namespace: str = "", watch: ProgressListener = unwatched) -> None:
         self.notes: list[str] = []
         self.unserved: list[str] = []
         self.forbidden: list[str] = []

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from ...models.errors import InputError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .json_text import read_json_documents
 from .yaml_text import read_yaml
 
 
 def read_documents(
-    file: str, content: bytes, watch: Watch = unwatched, *, in_slices: bool = False
+    file: str, content: bytes, watch: ProgressListener = unwatched, *, in_slices: bool = False
 ) -> Iterator[Any]:
     """Yield the documents of a file; None for an empty one. `watch` hears of the bytes of YAML.
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import IO, Final, NoReturn
 
 from ...models.errors import InputError, KubestowError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 
 STANDARD_INPUT = "-"
 _SUFFIXES = (".yaml", ".yml", ".json")
@@ -30,7 +30,9 @@ _MOST_TIMES: Final = 200
 _MOST: Final = 2048 * _MIB
 
 
-def read_files(paths: Sequence[str | Path], watch: Watch = unwatched) -> Iterator[tuple[str, bytes]]:
+def read_files(
+    paths: Sequence[str | Path], watch: ProgressListener = unwatched
+) -> Iterator[tuple[str, bytes]]:
     """Yield name and content of every file, unpacked: files as given, folders in sorted order, `-` for stdin.
 
     `watch` hears of the bytes of each.
@@ -56,7 +58,7 @@ def read_files(paths: Sequence[str | Path], watch: Watch = unwatched) -> Iterato
             yield name, unpack(name, content)
 
 
-def _read(stream: IO[bytes], name: str, size: int, watch: Watch) -> bytes:
+def _read(stream: IO[bytes], name: str, size: int, watch: ProgressListener) -> bytes:
     """Read a stream to its end, a piece at a time; `size` is 0 where it is not known."""
     content = bytearray()
     while piece := stream.read(_PORTION):

@@ -11,7 +11,7 @@ from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.kinds import KINDS, find_kind
 from ...models.kubernetes.meta import KubeObject, generated_name
 from ...models.kubernetes.pod import Pod
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.validation import check, check_new, read, title
 from ..clock import Clock
 from .json_lists import Items
@@ -30,7 +30,7 @@ class Objects:
 
     Parameters
     ----------
-    watch : Watch
+    watch : ProgressListener
         Hears of the objects validated.
     hear : callable, optional
         Takes the model and the raw form of each object that is read.
@@ -46,7 +46,9 @@ class Objects:
     """
 
     def __init__(
-        self, watch: Watch = unwatched, hear: Callable[[type, dict[str, Any]], object] | None = None
+        self,
+        watch: ProgressListener = unwatched,
+        hear: Callable[[type, dict[str, Any]], object] | None = None,
     ) -> None:
         self._watch = watch
         self._hear = hear

@@ -14,7 +14,7 @@ from typing import Any, Final
 import yaml
 
 from ...models.errors import InputError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .files import reading
 from .scalars import key, plain, tagged
 
@@ -26,7 +26,7 @@ _MOST_OF_FEW: Final = 0.99
 _MOST_OF_MANY: Final = 0.10
 
 
-def read_yaml(file: str, content: bytes, watch: Watch = unwatched) -> Iterator[Any]:
+def read_yaml(file: str, content: bytes, watch: ProgressListener = unwatched) -> Iterator[Any]:
     """Yield the documents of a file in UTF-8; None for an empty one. `watch` hears of the bytes.
 
     Raises

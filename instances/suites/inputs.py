@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ...models.errors import KubestowError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...models.inputs.suite import Suite, SuiteInstance
 
 
-def load_round(suite: Suite, instance: SuiteInstance, watch: Watch = unwatched) -> SuiteRound:
+def load_round(suite: Suite, instance: SuiteInstance, watch: ProgressListener = unwatched) -> SuiteRound:
     """Read a round of a suite; what cannot be read is a round that says why."""
     rules = rules_of(suite, instance)
     try:

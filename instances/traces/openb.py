@@ -26,7 +26,7 @@ from typing import Any
 
 from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..device_objects import device_claim, device_class, resource_slice
 from ..manifests import snapshot_of
@@ -71,7 +71,7 @@ def load_openb(
     *,
     now: datetime | None = None,
     feature_gates: FeatureGates | None = None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Snapshot:
     """Read the trace's two files into a snapshot; `watch` hears of the objects made of them.
 

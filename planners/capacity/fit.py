@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...models.eviction_limits import EvictionLimits
     from ...models.inputs.template import Round, Template
     from ...models.plan import Plan
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback, SolveOptions
     from .fit_gangs import PlainPods
@@ -71,7 +71,7 @@ def fit(
     search: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Fit:
     """Find the most copies of a template that fit beside all that a snapshot holds.
@@ -141,7 +141,7 @@ def fit(
 
 
 def _beyond_greedy(
-    snapshot: Snapshot, template: Template, limit: int, limits: EvictionLimits, watch: Watch
+    snapshot: Snapshot, template: Template, limit: int, limits: EvictionLimits, watch: ProgressListener
 ) -> int:
     """Return a number of copies that greedy does not place all, or the limit."""
     number = min(limit, FIRST)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ...models.inputs.template import Round
     from ...models.plan import Plan
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback, SolveOptions
     from ...solver.plans.outcome import SolvedRound
@@ -74,7 +74,7 @@ def plain_pods_first(
     gangs: Round,
     search: SolveOptions,
     progress: ProgressCallback | None,
-    watch: Watch,
+    watch: ProgressListener,
 ) -> PlainPods:
     """Solve the round of some gangs (`Template.beside`) with plain pods in their place."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})

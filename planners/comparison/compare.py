@@ -12,7 +12,7 @@ from ...solver.api import SolveOptions, solve, solve_both
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback
 
@@ -22,7 +22,7 @@ def compare(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
     without_evictions: bool = False,
 ) -> Comparison:

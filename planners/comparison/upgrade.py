@@ -12,11 +12,11 @@ from ...solver.api import solve_greedy_round
 if TYPE_CHECKING:
     from ...models.kubernetes.kube_version import KubeVersion
     from ...models.plan import Plan
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
 
 
-def upgrade(snapshot: Snapshot, against: KubeVersion, watch: Watch = unwatched) -> Upgrade:
+def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = unwatched) -> Upgrade:
     """Run greedy as the snapshot's release and as another one.
 
     Parameters
@@ -25,7 +25,7 @@ def upgrade(snapshot: Snapshot, against: KubeVersion, watch: Watch = unwatched) 
         Its `kube_version` is the release before the upgrade.
     against : KubeVersion
         The release after it.
-    watch : Watch
+    watch : ProgressListener
         Hears of the pods that greedy has tried.
 
     Raises

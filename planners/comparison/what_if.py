@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ...models.results.what_if import Fate
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback
@@ -45,7 +45,7 @@ def what_if(
     progress: ProgressCallback | None = None,
     *,
     begin: Callable[[str], None] = lambda name: None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> WhatIf:
     """Solve a round, and once more after each set of changes.
@@ -102,7 +102,7 @@ def _solved(
     snapshot: Snapshot,
     options: SolveOptions | None,
     progress: ProgressCallback | None,
-    watch: Watch,
+    watch: ProgressListener,
     waited: float,
 ) -> Round:
     optimal, greedy = solve_both(snapshot, options, progress, watch=watch, waited=waited)

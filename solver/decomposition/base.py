@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...models.errors import InternalError
 
 Work = Callable[[Any, Any, Callable[[Any], None]], Any]
-Watch = Callable[[int, Any], None]
+ProgressListener = Callable[[int, Any], None]
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,9 @@ class Engine(Protocol):
 
     slots: int
 
-    def run(self, work: Work, shared: Any, pieces: Iterable[Any], watch: Watch) -> Iterator[tuple[int, Any]]:
+    def run(
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+    ) -> Iterator[tuple[int, Any]]:
         """Yield each piece's number and result, in the order in which they are done.
 
         A piece is taken from the iterable when there is a slot for it. After Ctrl-C no further piece is

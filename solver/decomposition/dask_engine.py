@@ -17,7 +17,7 @@ from .base import Lost
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from .base import Watch, Work
+    from .base import ProgressListener, Work
 
 # Seconds to wait for an existing scheduler.
 PATIENCE = 10.0
@@ -105,7 +105,9 @@ class DaskEngine:
         self._client = client
         self.slots = max(slots, 1)
 
-    def run(self, work: Work, shared: Any, pieces: Iterable[Any], watch: Watch) -> Iterator[tuple[int, Any]]:
+    def run(
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+    ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         [everywhere] = self._client.scatter([shared], broadcast=True, hash=False)
         waiting = enumerate(pieces)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ..options import SolveOptions
-    from .base import Engine, Watch, Work
+    from .base import Engine, ProgressListener, Work
 
 
 def require_engine(options: SolveOptions) -> None:
@@ -62,7 +62,9 @@ class Here:
 
     slots = 1
 
-    def run(self, work: Work, shared: Any, pieces: Iterable[Any], watch: Watch) -> Iterator[tuple[int, Any]]:
+    def run(
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+    ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         for number, piece in enumerate(pieces):
             yield number, work(shared, piece, partial(watch, number))
@@ -82,7 +84,9 @@ class Processes:
         self._interrupted = False
         self._told: set[Connection] = set()
 
-    def run(self, work: Work, shared: Any, pieces: Iterable[Any], watch: Watch) -> Iterator[tuple[int, Any]]:
+    def run(
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+    ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         waiting = enumerate(pieces)
         with self._passing_on_interrupts():
@@ -135,7 +139,7 @@ class Processes:
         if self._interrupted and ours not in self._told and process.is_alive():
             os.kill(process.pid, signal.SIGINT)
 
-    def _hear(self, connection: Connection, watch: Watch) -> Iterator[tuple[int, Any]]:
+    def _hear(self, connection: Connection, watch: ProgressListener) -> Iterator[tuple[int, Any]]:
         number, process = self._running[connection]
         try:
             kind, content = connection.recv()

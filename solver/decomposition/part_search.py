@@ -11,7 +11,7 @@ from ..deadline import OutOfTime
 from ..plans.objective import valuate
 from ..plans.replay import follow, inadmissible
 from ..search.tier_search import Search
-from ..warm import COLD, Warmth
+from ..warm import COLD, WarmStart
 from .unsearched import classes, unsearched
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class Piece:
     candidate: Outcome
     seconds: float
     workers: int
-    warmth: Warmth = COLD
+    warm_start: WarmStart = COLD
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
     search = Search(problem, options, report, start)
-    search.run([candidate], piece.warmth)
+    search.run([candidate], piece.warm_start)
     return PartResult(
         best=search.best,
         values=search.valuation.by_name(),

@@ -28,13 +28,13 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ..deadline import OutOfTime
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
 from ..search.incumbent import Incumbent
 from ..search.tier_search import Search
-from ..warm import COLD, Warmth
+from ..warm import COLD, WarmStart
 from .base import Lost
 from .blocks import side_by_side_for
 from .components import Part, find_parts, merged
@@ -83,8 +83,8 @@ def search_round(
     start: float,
     *,
     least: int | None = None,
-    watch: Watch = unwatched,
-    warmth: Warmth = COLD,
+    watch: ProgressListener = unwatched,
+    warm_start: WarmStart = COLD,
 ) -> RoundResult:
     """Search a round, by its parts where there are several that are large enough.
 
@@ -96,9 +96,9 @@ def search_round(
         When the round's time began, on the monotonic clock.
     least : int, optional
         Weight below which parts are put together; `LEAST` by default.
-    watch : Watch
+    watch : ProgressListener
         Hears of classes and models being built.
-    warmth : Warmth
+    warm_start : WarmStart
         What an earlier round leaves for this one; its bounds serve a round that is searched as a whole.
     """
     deadline = start + options.time_limit
@@ -116,7 +116,7 @@ def search_round(
         search = Search(
             problem, options, progress, start, watch=watch, slots=slots, side_by_side=side_by_side
         )
-        search.run([greedy], warmth)
+        search.run([greedy], warm_start)
         return RoundResult(
             search.best,
             search.valuation,
@@ -125,7 +125,7 @@ def search_round(
             search.interrupted,
             search.points,
         )
-    return _Parts(cluster, greedy, options, progress, start, warmth).search(parts)
+    return _Parts(cluster, greedy, options, progress, start, warm_start).search(parts)
 
 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
@@ -144,11 +144,11 @@ class _Parts:
         options: SolveOptions,
         progress: ProgressCallback | None,
         start: float,
-        warmth: Warmth,
+        warm_start: WarmStart,
     ) -> None:
         self._cluster = cluster
         self._greedy = greedy
-        self._warmth = warmth
+        self._warm_start = warm_start
         self._options = options
         self._progress = progress
         self._start = start
@@ -197,13 +197,13 @@ class _Parts:
                 candidate=restrict(self._cluster, self._greedy, part),
                 seconds=left if number + slots >= len(parts) else min(left, share),
                 workers=max(1, self._options.workers // at_once),
-                warmth=self._warmth_of(part),
+                warm_start=self._warmth_of(part),
             )
             left_over -= part.weight + 1
 
-    def _warmth_of(self, part: Part) -> Warmth:
-        start = self._warmth.start
-        return COLD if start is None else Warmth(start=restrict(self._cluster, start, part))
+    def _warmth_of(self, part: Part) -> WarmStart:
+        start = self._warm_start.start
+        return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 
     def _left_out(self, part: Part) -> PartResult:
         """Return the result of a part that an interruption left out."""

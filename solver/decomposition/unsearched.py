@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
-    from ...models.progress import Watch
+    from ...models.progress import ProgressListener
     from ..plans.objective import ObjectiveVector
 
 
@@ -48,7 +48,7 @@ def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
     return Unsearched(best, valuation, {t.name: trivial_bound(cluster, t.name) for t in valuation.tiers})
 
 
-def classes(cluster: Cluster, start: float, deadline: float, watch: Watch = unwatched) -> Problem:
+def classes(cluster: Cluster, start: float, deadline: float, watch: ProgressListener = unwatched) -> Problem:
     """Build the classes of a round, or of a part of one.
 
     Without them nothing can be said of it, so a share of what was spent until now is for that, even where the
@@ -60,7 +60,7 @@ def classes(cluster: Cluster, start: float, deadline: float, watch: Watch = unwa
         When the time of the round or the part began, on the monotonic clock.
     deadline : float
         Its end.
-    watch : Watch
+    watch : ProgressListener
         Hears of classes being built.
 
     Raises

@@ -21,7 +21,7 @@ from ...encoders import Context, Problem, encode
 from ...encoders.devices.variables import device_variables
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .cp_solver import cp_solver
 from .interrupts import run_interruptibly, run_or_leave
 from .sparse_rows import Rows, rows_of
@@ -73,7 +73,7 @@ class RoundModel:
 
     Attributes
     ----------
-    watch : Watch
+    watch : ProgressListener
         Hears of the model being built, and of its constraints being read.
     values : ints or None
         Values of all variables in the plan that was last completed.
@@ -83,7 +83,7 @@ class RoundModel:
 
     problem: Problem
     options: SolveOptions
-    watch: Watch = unwatched
+    watch: ProgressListener = unwatched
     context: Context = field(init=False)
     goals: dict[str, Goal] = field(init=False)
     values: Ints | None = field(default=None, init=False)

@@ -18,7 +18,7 @@ from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ...models.errors import InternalError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -169,7 +169,7 @@ _CONSTRAINTS_UNHEARD: Final = 1024
 
 
 def rows_of(
-    model: cp_model.CpModel, constraint: int = 0, variable: int = 0, watch: Watch = unwatched
+    model: cp_model.CpModel, constraint: int = 0, variable: int = 0, watch: ProgressListener = unwatched
 ) -> Rows:
     """Read a model's constraints and the limits of its variables, from these numbers on.
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .apply import new_allocations
 from .objective import ObjectiveVector, valuate
 from .outcome import Outcome
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def greedy_outcome(
-    cluster: Cluster, prefer: str = "none", watch: Watch = unwatched
+    cluster: Cluster, prefer: str = "none", watch: ProgressListener = unwatched
 ) -> tuple[Outcome, ObjectiveVector]:
     """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
     run = run_to_quiescence(cluster, watch)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from .device_allocations import chosen_devices
 from .outcome import SolvedRound
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...models.plan import Plan
 
 
-def reopen(cluster: Cluster, plan: Plan, watch: Watch = unwatched) -> SolvedRound:
+def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = unwatched) -> SolvedRound:
     """Replay a plan on the cluster that it was made for; who is nominated for whom stands in the plan alone.
 
     `watch` hears of the steps replayed.

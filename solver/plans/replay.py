@@ -17,7 +17,7 @@ from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...models.errors import KubestowError
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from .apply import apply_moves, devices_lacking, new_allocations, refused_devices
 from .device_allocations import chosen_devices, faults_of_devices, written
 from .document import fallbacks_of, limits_of
@@ -41,7 +41,7 @@ class ReplayFailure(KubestowError):
     exit_code: ClassVar[int] = 1
 
 
-def replay(cluster: Cluster, plan: Plan, prefer: str = "none", watch: Watch = unwatched) -> State:
+def replay(cluster: Cluster, plan: Plan, prefer: str = "none", watch: ProgressListener = unwatched) -> State:
     """Check a plan against the framework; return the state in which its steps end.
 
     `watch` hears of the steps replayed.
@@ -116,7 +116,10 @@ class Run(NamedTuple):
 
 
 def follow(
-    cluster: Cluster, moves: Sequence[Move], chosen: Mapping[str, Allocation], watch: Watch = unwatched
+    cluster: Cluster,
+    moves: Sequence[Move],
+    chosen: Mapping[str, Allocation],
+    watch: ProgressListener = unwatched,
 ) -> Run:
     """Apply moves one after the other, each only if it is possible at its step."""
     state = State.initial(cluster)

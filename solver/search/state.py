@@ -9,7 +9,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ...models import tiers
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..bounds.trivial import trivial_bound
 from ..deadline import until
@@ -78,7 +78,7 @@ class SearchState:
         before that.
     filled : bool
         Whether nodes were filled by columns.
-    watch : Watch
+    watch : ProgressListener
         Hears of the models that are built, and ends that at the deadline.
     decisions : int
         How many variables of the model say who comes where and who leaves.
@@ -89,7 +89,7 @@ class SearchState:
     params: SearchParams
     progress: ProgressCallback | None
     start: float
-    watch: Watch = unwatched
+    watch: ProgressListener = unwatched
     slots: int = 1
     side_by_side: SideBySide = one_by_one
     interrupted: bool = False

@@ -19,13 +19,13 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ...models.progress import Watch, unwatched
+from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..deadline import OutOfTime
 from ..ordering.decoding import complete, ordered
 from ..record import Record
 from ..refill.search import SideBySide, one_by_one
-from ..warm import COLD, Warmth
+from ..warm import COLD, WarmStart
 from .columns import share_out, too_large
 from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
@@ -54,7 +54,7 @@ class Search:
     progress: ProgressCallback | None = None
     start: float = field(default_factory=time.monotonic)
     params: SearchParams = field(default_factory=default_params)
-    watch: Watch = unwatched
+    watch: ProgressListener = unwatched
     slots: int = 1
     side_by_side: SideBySide = one_by_one
 
@@ -110,7 +110,7 @@ class Search:
         """Bound of each tier that holds of every plan."""
         return {tier.name: self.state.trivial_bound(tier.name) for tier in self.valuation.tiers}
 
-    def run(self, candidates: Iterable[Outcome], warmth: Warmth = COLD) -> None:
+    def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
         """Improve on the candidates until every tier is proven or time is out.
 
         Of an inadmissible candidate the part that can be repaired is kept. What an earlier round leaves comes
@@ -123,10 +123,10 @@ class Search:
             while waiting:
                 self._consider(waiting[0])
                 del waiting[0]
-            for bound in warmth.bounds:
+            for bound in warm_start.bounds:
                 state.incumbent.tell(bound.tier, bound.value, bound.given)
-            if warmth.start is not None and not all(map(state.closed, names)):
-                self._consider(warmth.start)
+            if warm_start.start is not None and not all(map(state.closed, names)):
+                self._consider(warm_start.start)
             state.incumbent.follow(self._record)
             if state.seconds_left > 0 and not share_out(state) and self._may_stay():
                 self._construct()

@@ -10,7 +10,7 @@ from support.proof import OPTIONS
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind
 from kubestow.solver.api import solve_round
-from kubestow.solver.warm import Warmth, is_restriction, start_from
+from kubestow.solver.warm import WarmStart, is_restriction, start_from
 
 NODES = (node("n-1", cpu="4"), node("n-2", cpu="4"))
 RUNS = pod("runs").req(cpu="1").on("n-1").started(5)
@@ -54,14 +54,14 @@ DOES_NOT_HOLD = [
 @pytest.mark.parametrize("before, now", HOLDS)
 def test_bounds_hold_of_a_restriction(before, now):
     solved = solve_round(before, OPTIONS)
-    found = Warmth.of(solved, build_cluster(now)).bounds
+    found = WarmStart.of(solved, build_cluster(now)).bounds
     assert [(b.tier, b.value) for b in found] == [(t.name, t.bound) for t in solved.plan.tiers]
 
 
 @pytest.mark.parametrize("before, now", DOES_NOT_HOLD)
 def test_bounds_are_dropped_where_anything_else_has_changed(before, now):
     assert not is_restriction(build_cluster(now), build_cluster(before))
-    assert Warmth.of(solve_round(before, OPTIONS), build_cluster(now)).bounds == ()
+    assert WarmStart.of(solve_round(before, OPTIONS), build_cluster(now)).bounds == ()
 
 
 def test_what_stays_behind_is_not_searched_again():

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ....framework.state.state import State
     from ....models.inputs.purchases import Catalogue
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.plans.objective import TierValue
     from ..provision.trial import Change
@@ -45,7 +45,7 @@ def consolidate(
     options: SolveOptions | None = None,
     *,
     begin: Callable[[str], None] = lambda words: None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Consolidation:
     """Find which nodes to buy and which to return so that all that runs and waits costs least.
@@ -111,7 +111,7 @@ def question(
     moves: MoveOptions,
     group_label: str,
     options: SolveOptions,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Ask:
     """Put a question together; DaemonSets' pods that wait are left out: they come and go with their node."""
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
@@ -121,7 +121,9 @@ def question(
     return Ask(market, owned, returnable(catalogue, owned), moves)
 
 
-def _plan(ask: Ask, tried: Tried, bounds: Mapping[str, int] | None, watch: Watch) -> ConsolidationPlan:
+def _plan(
+    ask: Ask, tried: Tried, bounds: Mapping[str, int] | None, watch: ProgressListener
+) -> ConsolidationPlan:
     """Replay a plan and write it down."""
     at, offers = tried.at, ask.market.catalogue.offers
     cluster = at.round.cluster

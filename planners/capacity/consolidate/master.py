@@ -17,7 +17,7 @@ from ..provision.climb import climb
 from ..provision.master import NODES, disentangled, purchase_rows
 
 if TYPE_CHECKING:
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ..provision.climb import Climbed
     from ..provision.trial import Counts
     from .round import Ask
@@ -32,7 +32,7 @@ class Master:
         How many nodes of each offer may be of use.
     """
 
-    def __init__(self, ask: Ask, most: Counts, watch: Watch) -> None:
+    def __init__(self, ask: Ask, most: Counts, watch: ProgressListener) -> None:
         self._market = ask.market
         bought = ask.market.stripped(most)
         movers = {pod.key for pod in bought.snapshot.pods if pod.spec.node_name}

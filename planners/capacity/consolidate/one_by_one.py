@@ -23,7 +23,7 @@ from ..provision.sample import sample
 from .round import BoughtRound
 
 if TYPE_CHECKING:
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ..provision.trial import Counts
     from .round import Ask, Named
 
@@ -39,7 +39,7 @@ class OneByOne:
         What is done so far, by names.
     """
 
-    def __init__(self, ask: Ask, least: Counts, watch: Watch, until: float) -> None:
+    def __init__(self, ask: Ask, least: Counts, watch: ProgressListener, until: float) -> None:
         self._ask, self._watch, self._until = ask, watch, until
         self.at = BoughtRound(ask, self._ordered(least), watch)
         self.moves: list[Named] = self.at.named(self.at.greedy())

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....models.moves import MoveOptions
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.plans.outcome import Outcome
     from ..provision.trial import Bought, Counts, Market
@@ -60,7 +60,9 @@ class Ask:
         """What the nodes that stand cost together."""
         return sum(map(self.price_of, self.owned))
 
-    def round_on(self, snapshot: Snapshot, bought: Bought, watch: Watch, *, paid: bool) -> MoveRound:
+    def round_on(
+        self, snapshot: Snapshot, bought: Bought, watch: ProgressListener, *, paid: bool
+    ) -> MoveRound:
         """Return the round of moves on a cluster with nodes bought.
 
         Parameters
@@ -92,7 +94,7 @@ class BoughtRound:
     round : MoveRound
     """
 
-    def __init__(self, ask: Ask, counts: Counts, watch: Watch) -> None:
+    def __init__(self, ask: Ask, counts: Counts, watch: ProgressListener) -> None:
         self.counts = counts
         self.bought = ask.market.stripped(counts)
         self.round = ask.round_on(self.bought.snapshot, self.bought, watch, paid=True)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ....framework.state.moves import Move
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....solver.plans.objective import ObjectiveVector
     from ....solver.plans.outcome import Outcome
     from ..provision.trial import Counts
@@ -95,7 +95,7 @@ class Search:
         Hears in words what is done next.
     """
 
-    def __init__(self, ask: Ask, until: float, begin: Callable[[str], None], watch: Watch) -> None:
+    def __init__(self, ask: Ask, until: float, begin: Callable[[str], None], watch: ProgressListener) -> None:
         self._ask, self._until, self._begin, self._watch = ask, until, begin, watch
         self._tried: dict[Counts, Tried] = {}
         self._floor: int | None = None

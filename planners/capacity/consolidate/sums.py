@@ -24,14 +24,14 @@ from ....solver.model.cp_solver import cp_solver
 from ...disruption.rebalance.sums import MoveSums
 
 if TYPE_CHECKING:
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ..provision.trial import Counts
     from .round import Ask
 
 _SECONDS: Final = 5.0
 
 
-def least_price(ask: Ask, most: Counts, seconds: float, watch: Watch) -> int | None:
+def least_price(ask: Ask, most: Counts, seconds: float, watch: ProgressListener) -> int | None:
     """Return the bound in millionths; None where time was too short.
 
     Parameters

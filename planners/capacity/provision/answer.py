@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .search import Found
@@ -35,7 +35,7 @@ def provision(
     progress: ProgressCallback | None = None,
     *,
     begin: Callable[[str], None] = lambda words: None,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Provision:
     """Find the cheapest nodes on which all pods that wait are placed, else the most of them by priority.

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ....models.inputs.changes import Changed, ChangeSet
     from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
@@ -107,7 +107,7 @@ class Market:
         options: SolveOptions,
         change: Change,
         progress: ProgressCallback | None = None,
-        watch: Watch = unwatched,
+        watch: ProgressListener = unwatched,
     ) -> None:
         self.catalogue = catalogue
         self._change = change

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ....models.plan import Plan
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.results.suggest import SuggestAnswer
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
@@ -52,7 +52,7 @@ def suggest(
     make: Make,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> SuggestDocument:
     """Find the cheapest changes after which pods are placed.
@@ -211,7 +211,7 @@ class Question:
         """Whether the best plan places it as it is."""
         return not self.subject.keys.isdisjoint(self.before.placed())
 
-    def run(self, watch: Watch) -> bool:
+    def run(self, watch: ProgressListener) -> bool:
         """Search; return whether Ctrl-C ended it."""
         if self.is_placed:
             return False

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.results.drain import Obstacle, Verdict
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
@@ -54,7 +54,7 @@ def drain(
     search: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Drain:
     """Find an order in which nodes become empty, or prove that there is none.
@@ -166,7 +166,7 @@ class _Decision:
         task: Task,
         search: SolveOptions,
         progress: ProgressCallback | None,
-        watch: Watch,
+        watch: ProgressListener,
         start: float,
     ) -> None:
         self._task = task

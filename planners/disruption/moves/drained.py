@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from ....framework.state.moves import Change
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from .task import Task
 
 
-def check_drained(task: Task, changes: Sequence[Change], watch: Watch) -> None:
+def check_drained(task: Task, changes: Sequence[Change], watch: ProgressListener) -> None:
     """Check that steps are those of a drain.
 
     Raises

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from .batches import Choose
     from .task import Task
 
@@ -66,10 +66,10 @@ class Emptying:
         The round's best plan, for where greedy placing fails.
     deadline : float
         When to stop asking for it (`time.monotonic`).
-    watch : Watch
+    watch : ProgressListener
     """
 
-    def __init__(self, task: Task, placing: Placing, deadline: float, watch: Watch) -> None:
+    def __init__(self, task: Task, placing: Placing, deadline: float, watch: ProgressListener) -> None:
         moving = task.moving
         self._task = task
         self._moving = moving

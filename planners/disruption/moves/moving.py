@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ....framework.build import build_cluster
 from ....framework.rules.movable import Movable, movable
 from ....models.lifecycle.recreated import with_replacements
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -46,7 +46,7 @@ def moving(
     snapshot: Snapshot,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Moving:
     """Number a cluster and the replacements of its movable pods.
 
@@ -62,7 +62,7 @@ def moving_in(
     before: Cluster,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> Moving:
     """Number the replacements in a cluster that is numbered already; parameters as of `moving`."""
     found = movable(before, options)

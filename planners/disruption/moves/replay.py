@@ -15,7 +15,7 @@ from ....framework.rules.eviction_budgets import charged
 from ....framework.rules.movable import WORDS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 from ....solver.plans.apply import apply_moves
 from ....solver.plans.replay import ReplayFailure
 
@@ -38,7 +38,7 @@ def replay(
     moving: Moving,
     steps: Sequence[MoveStep],
     closed: Iterable[str] = (),
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     *,
     admit: bool = False,
 ) -> State:
@@ -105,7 +105,7 @@ def follow(
     moving: Moving,
     changes: Sequence[Change | Deallocate],
     closed: Collection[int] = (),
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     state: State | None = None,
     *,
     admit: bool = False,

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ....models.kubernetes.node import Node
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from .moving import Moving
 
@@ -93,7 +93,9 @@ class Task:
         return self.moving.cluster.node_names[node]
 
 
-def task_of(snapshot: Snapshot, nodes: Collection[str], options: DrainOptions, watch: Watch) -> Task:
+def task_of(
+    snapshot: Snapshot, nodes: Collection[str], options: DrainOptions, watch: ProgressListener
+) -> Task:
     """Number a drain.
 
     Raises

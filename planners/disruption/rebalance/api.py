@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ....encoders.build import build_problem
 from ....models.errors import is_interrupt
 from ....models.plan import Stats
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint, Rebalance, Unmovable
 from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
@@ -55,7 +55,7 @@ def rebalance(
     progress: ProgressCallback | None = None,
     *,
     frontier: bool = False,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Rebalance:
     """Find the moves of running pods that gain most, and of these the fewest.
@@ -134,7 +134,7 @@ def rebalance(
     return found.model_copy(update={"stats": stats})
 
 
-def _rule(round_: MoveRound, problem: Problem, watch: Watch) -> Outcome:
+def _rule(round_: MoveRound, problem: Problem, watch: ProgressListener) -> Outcome:
     """Return the plan of the rule that users have today."""
     goal = round_.mobility.goal
     if goal == "admit":

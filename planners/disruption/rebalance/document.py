@@ -15,13 +15,15 @@ from .value import free_nodes
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....models.progress import Watch
+    from ....models.progress import ProgressListener
     from ....solver.plans.objective import ObjectiveVector
     from ....solver.plans.outcome import Outcome
     from .round import MoveRound
 
 
-def rebalancing(round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], watch: Watch) -> Rebalancing:
+def rebalancing(
+    round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], watch: ProgressListener
+) -> Rebalancing:
     """Replay a plan and write it down.
 
     Raises

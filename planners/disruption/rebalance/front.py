@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint
 from ....solver.model.cp_solver import cp_solver
 from .decoding import outcome_of
@@ -49,7 +49,7 @@ def front(
     plans: list[Outcome],
     options: SolveOptions,
     until: float,
-    watch: Watch = unwatched,
+    watch: ProgressListener = unwatched,
 ) -> tuple[FrontPoint, ...]:
     """Search the best gain for each number of moves.
 

@@ -18,7 +18,7 @@ from ....framework.state.state import State
 from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
 from ....models.moves import MoveOptions
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 from ..moves.moving import Moving, moving_in
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ class MoveRound:
         return State.initial(self.cluster)
 
 
-def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: Watch = unwatched) -> MoveRound:
+def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener = unwatched) -> MoveRound:
     """Find who may move, and make the pods that come in their place.
 
     Pods that wait are part of the round only where they are to be admitted.

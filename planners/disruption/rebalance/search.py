@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
-from ....models.progress import Watch, unwatched
+from ....models.progress import ProgressListener, unwatched
 from ....models.tiers import PREFERENCES
 from ....solver.deadline import OutOfTime
 from ....solver.model.cp_solver import cp_solver
@@ -58,7 +58,7 @@ class MoveSearch:
         problem: Problem,
         options: SolveOptions,
         progress: ProgressCallback | None = None,
-        watch: Watch = unwatched,
+        watch: ProgressListener = unwatched,
         start: float | None = None,
         params: SearchParams = DEFAULT,
     ) -> None:
