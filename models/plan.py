@@ -173,12 +173,15 @@ class Plan(PlanModel):
     limits: Limits | None = None
     stats: Stats
     objects: PlanObjects | None = None
+    notes: tuple[str, ...] = ()
 
     @model_serializer(mode="wrap")
     def _limits_only_where_set(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
         document: dict[str, Any] = write(self)
         if self.limits is None:
             del document["limits"]
+        if not self.notes:
+            document.pop("notes", None)
         return document
 
     def vector(self) -> tuple[int, ...]:

@@ -1,0 +1,48 @@
+"""Module paths and names of earlier releases still import."""
+
+import pickle
+import subprocess
+import sys
+from importlib import import_module
+from pkgutil import resolve_name
+
+import pytest
+from support.paths import ROOT
+
+from kubestow._aliases import MOVED, RENAMED
+
+
+def test_an_old_path_is_the_same_module_as_the_new_path():
+    for old, new in MOVED.items():
+        assert import_module(f"kubestow.{old}") is import_module(f"kubestow.{new}")
+
+
+def test_an_old_name_is_the_same_object_as_the_new_name():
+    for old, new in RENAMED.items():
+        target = new if ":" in new else f"{old.partition(':')[0]}:{new}"
+        assert resolve_name(f"kubestow.{old}") is resolve_name(f"kubestow.{target}"), old
+
+
+def test_no_alias_hides_a_module():
+    paths = [ROOT.joinpath(*old.split(".")) for old in MOVED]
+    assert not [path for path in paths if path.with_suffix(".py").exists() or (path / "__init__.py").exists()]
+
+
+def test_a_pickle_finds_a_class_in_a_moved_package():
+    from kubestow.planners.disruption.moves.drain import DrainOptions
+
+    assert pickle.loads(b"ckubestow.solver.moves.drain\nDrainOptions\n.") is DrainOptions
+
+
+def test_unknown_modules_and_names_still_fail():
+    with pytest.raises(ModuleNotFoundError):
+        import_module("kubestow.solver.moves.missing")
+    assert not hasattr(import_module("kubestow.framework.state"), "Missing")
+
+
+def test_aliases_load_nothing_until_they_are_used():
+    code = (
+        "import sys, kubestow.framework.state; assert 'numpy' not in sys.modules\n"
+        "from kubestow.framework.state import State; from kubestow.framework.objects import ObjectStore"
+    )
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
