@@ -29,7 +29,7 @@ class Devices:
         self._most = devices
         made.others.append(device_class("card", _DRIVER))
         for node in made.nodes:
-            made.others += self._slices(node["metadata"]["name"], devices)
+            made.others += card_slices(node["metadata"]["name"], devices, sharing)
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Give the pods of an app their claims."""
@@ -49,31 +49,31 @@ class Devices:
             pod["spec"]["containers"][0]["resources"]["claims"] = [{"name": "card"}]
             self._made.others.append(device_claim(name, "card", request))
 
-    def _slices(self, node: str, devices: int) -> list[Manifest]:
-        cards = [f"card-{k}" for k in range(devices)]
-        if self._sharing == "whole":
-            return [_slice(node, "cards", 1, devices=[{"name": card} for card in cards])]
-        if self._sharing == "shared":
-            capacity = {"milli": {"value": _MILLI}}
-            shared = [
-                {"name": card, "capacity": capacity, "allowMultipleAllocations": True} for card in cards
-            ]
-            return [_slice(node, "cards", 1, devices=shared)]
-        counters = [{"name": card, "counters": {"milli": {"value": _MILLI}}} for card in cards]
-        partitions = [
-            _partition(card, name, cut, amount)
-            for card in cards
-            for name, cut, amount in (
-                (card, "whole", _MILLI),
-                (f"{card}-half-0", "half", "500"),
-                (f"{card}-half-1", "half", "500"),
-            )
-        ]
-        # a slice has counters or devices, not both
-        return [
-            _slice(node, "counters", 2, sharedCounters=counters),
-            _slice(node, "cards", 2, devices=partitions),
-        ]
+
+def card_slices(node: str, devices: int, sharing: str) -> list[Manifest]:
+    """Return the ResourceSlices of a node, for one of `SHARING`."""
+    cards = [f"card-{k}" for k in range(devices)]
+    if sharing == "whole":
+        return [_slice(node, "cards", 1, devices=[{"name": card} for card in cards])]
+    if sharing == "shared":
+        capacity = {"milli": {"value": _MILLI}}
+        shared = [{"name": card, "capacity": capacity, "allowMultipleAllocations": True} for card in cards]
+        return [_slice(node, "cards", 1, devices=shared)]
+    counters = [{"name": card, "counters": {"milli": {"value": _MILLI}}} for card in cards]
+    partitions = [
+        _partition(card, name, cut, amount)
+        for card in cards
+        for name, cut, amount in (
+            (card, "whole", _MILLI),
+            (f"{card}-half-0", "half", "500"),
+            (f"{card}-half-1", "half", "500"),
+        )
+    ]
+    # a slice has counters or devices, not both
+    return [
+        _slice(node, "counters", 2, sharedCounters=counters),
+        _slice(node, "cards", 2, devices=partitions),
+    ]
 
 
 def _partition(card: str, name: str, cut: str, amount: str) -> Manifest:

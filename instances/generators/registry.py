@@ -10,6 +10,8 @@ from ...models.inputs.generator import Family, Knob, Value
 from . import constrained, generated
 from .devices import SHARING
 from .plain import plain
+from .production.layout import POOLS, SITUATIONS
+from .production.manifests import production
 from .racks import racks
 from .trees import tree
 
@@ -287,6 +289,24 @@ FAMILIES: Final[Mapping[str, Family]] = {
             title="All constraints together, each on an app with the same probability, and budgets",
             make=constrained.mixed,
             knobs=(*_SIZES, replace(_DENSITY, default=0.3, about="Probability of each constraint, by app.")),
+        ),
+        Family(
+            name="production",
+            title="Node pools, DaemonSets, volumes, PDBs and GPU gangs, with a random mix of constraints",
+            make=production,
+            knobs=(
+                replace(_NODES, default=12, least=len(POOLS), most=10_000, about="Nodes in all pools."),
+                Knob(
+                    name="situation",
+                    default="steady",
+                    choices=tuple(SITUATIONS),
+                    about="Which pods are pending.",
+                ),
+                replace(_DENSITY, default=0.15, about="Typical probability of each constraint per workload."),
+                _share(
+                    "experimental", 0.0, "Probability of spread fallback, PDB guards and composite groups."
+                ),
+            ),
         ),
     )
 }

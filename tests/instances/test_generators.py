@@ -219,3 +219,30 @@ def test_the_page_has_the_knobs_of_the_registry():
     text = PAGE.read_text(encoding="utf-8")
     assert current(text) == text, "docs/generators.md is stale: make families"
     assert current(text.replace("| `density` | 0.7 |", "| `density` | 0.6 |")) == text
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_running_production_pods_pass_the_filters_on_their_nodes(seed):
+    """Each pod is made pending again, and a taint per node lets it return only to its own node."""
+    objects = generate("production", seed, nodes=8, situation="sparse", density=0.5)
+    for node in of(objects, "Node"):
+        node["spec"]["taints"].append({"key": node["metadata"]["name"], "effect": "NoSchedule"})
+    pods = [pod for pod in of(objects, "Pod") if pod["metadata"]["namespace"].startswith("team")]
+    for number, pod in enumerate(pods):
+        pod["spec"].setdefault("tolerations", []).append({"key": pod["spec"].pop("nodeName")})
+        pod["spec"]["priority"] = -number
+        pod["status"] = {}
+    assert len(ks.solve(ks.Cluster(snapshot_of(objects)), scheduler="greedy").placed) == len(pods) > 0
+
+
+def test_production_mixes_every_constraint_family():
+    knobs = {"nodes": 25, "situation": "gpu-burst", "density": 0.8, "experimental": 0.3}
+    clusters = [generate("production", seed, **knobs) for seed in range(8)]
+    text = str(clusters)
+    fields = (
+        "minDomains ScheduleAnyway podAffinity podAntiAffinity nodeAffinity hostPort PreferNoSchedule "
+        "preemptionPolicy PodDisruptionBudget PersistentVolume firstAvailable consumesCounters shareID "
+        "fallbackCriteria allowDisruptionByPriorityGreaterThanOrEqual CompositePodGroup"
+    )
+    assert [field for field in fields.split() if f"'{field}'" not in text] == []
+    assert len(snapshot_of(clusters[0]).nodes) == 25

@@ -1,0 +1,1 @@
+"""Production-shaped clusters: `layout` decides what runs where, `manifests` writes the objects."""
