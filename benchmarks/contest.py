@@ -16,6 +16,8 @@ from dataclasses import asdict, dataclass, field
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from kubestow.solver.deadline import Deadline
+
 from .registry import Column, Row
 
 if TYPE_CHECKING:
@@ -180,7 +182,7 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
     if answer.assignment is None:
         return told
     cluster = problem.cluster
-    found = Sequencer(problem).order(answer.assignment, time.monotonic() + seconds)
+    found = Sequencer(problem).order(answer.assignment, Deadline.after(seconds))
     if found.moves is None:
         return {**told, "note": "its solution has no admissible order"}
     outcome = derive_nominations(cluster, problem.state, found.moves, answer.assignment.allocations)

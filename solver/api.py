@@ -11,7 +11,6 @@ there is always one, and it is put in words and replayed first. A second Ctrl-C 
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -21,6 +20,7 @@ from ..models.errors import Unreplayed, is_interrupt
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import unwatched
+from .deadline import monotonic
 from .model.interrupts import run_to_the_end
 from .options import ProgressCallback, SolveOptions
 from .ordering.honouring import honoured_first
@@ -167,7 +167,7 @@ class _Round:
         self._after = after
         self._watch = watch
         self._waited = waited
-        self._start = time.monotonic()
+        self._start = monotonic()
         begin = Spent.now()
         self._interrupted = False
         self._finishing: float | None = None
@@ -180,7 +180,7 @@ class _Round:
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        begin = time.monotonic() - self._spent.clock
+        begin = monotonic() - self._spent.clock
         stats = Stats(verified=True, admissible=self._greedy.admissible)
         return self._finished(self._greedy, self._greedy_value, None, "greedy", stats, begin)
 
@@ -238,7 +238,7 @@ class _Round:
     def _search_limit(self) -> float:
         """Return the seconds from the start after which the best plan is put in words."""
         limit = self._options.time_limit
-        if time.monotonic() - self._start >= limit:
+        if monotonic() - self._start >= limit:
             return _INSTANT
         return limit - min(self._reserve(), _MOST_RESERVED * limit)
 
@@ -261,7 +261,7 @@ class _Round:
         start: float,
     ) -> SolvedRound:
         """Put an outcome in words and replay it; Ctrl-C has to wait for that, unless it comes twice."""
-        begin = time.monotonic()
+        begin = monotonic()
 
         def finish() -> tuple[Plan, Outcome, State]:
             self._watch(WORDS)
@@ -277,10 +277,10 @@ class _Round:
             except KeyboardInterrupt:
                 raise Unreplayed from None
         self._interrupted |= interrupted
-        self._finishing = time.monotonic() - begin
+        self._finishing = monotonic() - begin
         told = stats.model_copy(
             update={
-                "wall_seconds": round(self._waited + time.monotonic() - start, 3),
+                "wall_seconds": round(self._waited + monotonic() - start, 3),
                 "interrupted": stats.interrupted or interrupted,
                 "progress": progress_of(stats.progress, plan.tiers, begin - self._start),
             }

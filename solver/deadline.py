@@ -1,34 +1,83 @@
-"""The end of a round's time: it ends what builds a model or reads one, step by step."""
+"""Time limits: the `Deadline` that searches pass down, and the clock they all read."""
 
 from __future__ import annotations
 
+import math
 import time
-from typing import TYPE_CHECKING
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
 
 from ..models.progress import unwatched
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
     from ..models.progress import ProgressListener
+
+_clocks: list[Callable[[], float]] = [time.monotonic]
+
+
+def monotonic() -> float:
+    """Return the current time in seconds; only differences are meaningful."""
+    return _clocks[-1]()
+
+
+@contextmanager
+def use_clock(clock: Callable[[], float]) -> Iterator[None]:
+    """Replace the clock in all threads of this process.
+
+    Native solvers still measure the seconds that they are given in real time.
+    """
+    _clocks.append(clock)
+    try:
+        yield
+    finally:
+        _clocks.pop()
 
 
 class OutOfTime(Exception):
-    """The time is up in the middle of a step, whose result is lost."""
+    """The deadline passed during a step that has no partial result."""
 
 
-def until(deadline: float, watch: ProgressListener = unwatched) -> ProgressListener:
-    """Return a watch that ends what it watches once a time has come.
+@dataclass(frozen=True, order=True, slots=True)
+class Deadline:
+    """The `monotonic` time at which work must stop; `min` picks the earlier of two."""
 
-    Parameters
-    ----------
-    deadline : float
-        On the monotonic clock.
-    watch : ProgressListener
-        Hears of the step before.
-    """
+    at: float
 
-    def hear(phase: str, done: int = 0, total: int = 0) -> None:
-        watch(phase, done, total)
-        if time.monotonic() >= deadline:
-            raise OutOfTime
+    @classmethod
+    def after(cls, seconds: float) -> Deadline:
+        """Return the deadline that many seconds from now."""
+        return cls(monotonic() + seconds)
 
-    return hear
+    @property
+    def remaining(self) -> float:
+        """Seconds left; negative once the deadline has passed."""
+        return self.at - monotonic()
+
+    @property
+    def expired(self) -> bool:
+        """Whether no time is left."""
+        return monotonic() >= self.at
+
+    def fraction(self, share: float) -> Deadline:
+        """Return the deadline of a step that may use a share of the remaining time."""
+        return Deadline.after(share * self.remaining if share else 0.0)
+
+    def reserving(self, seconds: float) -> Deadline:
+        """Return an earlier deadline that leaves some seconds for later work."""
+        return Deadline(self.at - seconds)
+
+    def enforcing(self, listener: ProgressListener = unwatched) -> ProgressListener:
+        """Wrap a listener so that a progress update after the deadline raises `OutOfTime`."""
+
+        def check(phase: str, done: int = 0, total: int = 0) -> None:
+            listener(phase, done, total)
+            if self.expired:
+                raise OutOfTime
+
+        return check
+
+
+NEVER: Final = Deadline(math.inf)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from ..models.search_point import SearchPoint
+from .deadline import monotonic
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -28,7 +28,7 @@ class Record:
         Seconds, monotonic.
     """
 
-    def __init__(self, start: float, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, start: float, clock: Callable[[], float] = monotonic) -> None:
         self._start = start
         self._clock = clock
         self._points: dict[str, list[SearchPoint]] = defaultdict(list)

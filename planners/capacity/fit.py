@@ -8,7 +8,6 @@ by their number: while all are placed, twice as many are tried. Source: docs/fit
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
@@ -17,6 +16,7 @@ from ...models import tiers
 from ...models.progress import unwatched
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
+from ...solver.deadline import monotonic
 from .fit_gangs import are_plain, plain_pods_first
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def fit(
     KubestowError
         Where the round needs what this release does not support.
     """
-    start = time.monotonic()
+    start = monotonic()
     if wanted.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
     limits = search.limits if wanted.evict else replace(search.limits, evictions=0)
@@ -99,7 +99,7 @@ def fit(
     plain: PlainPods | None = None
 
     def timed(share: float) -> SolveOptions:
-        left = search.time_limit - (time.monotonic() - start)
+        left = search.time_limit - (monotonic() - start)
         return replace(search, time_limit=max(share * left, _INSTANT))
 
     while True:
@@ -121,7 +121,7 @@ def fit(
             number, plain = min(limit, 2 * number), None
     stats = optimal.stats.model_copy(
         update={
-            "wall_seconds": round(waited + time.monotonic() - start, 3),
+            "wall_seconds": round(waited + monotonic() - start, 3),
             "interrupted": stopped or optimal.stats.interrupted,
         },
     )

@@ -8,7 +8,6 @@ Source: docs/model.md.
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.cycle.runtime import framework_for
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.state.state import State
     from ...framework.vocabulary.arrays import Bools
+    from ..deadline import Deadline
     from .quotas import Quotas
     from .slots import Slots
 
@@ -32,7 +32,7 @@ class Bound(NamedTuple):
     allocations: dict[str, Allocation]
 
 
-def bind_pods(problem: Problem, slots: Slots, until: float, quotas: Quotas | None = None) -> Bound:
+def bind_pods(problem: Problem, slots: Slots, until: Deadline, quotas: Quotas | None = None) -> Bound:
     """Bind pods to places as far as all filters pass, until time is out.
 
     Who was refused is tried again as long as somebody is bound: others may let them in (spread, affinity).
@@ -53,7 +53,7 @@ def bind_pods(problem: Problem, slots: Slots, until: float, quotas: Quotas | Non
         refused: set[int] = set()
         left: list[int] = []
         for pod in waiting:
-            if time.monotonic() >= until:
+            if until.expired:
                 return found
             cls = class_of[pod]
             within = slots.open[slots.class_of[pod]] > 0

@@ -11,7 +11,6 @@ Source: Sadykov, Vanderbeck, Pessoa, Tahiri and Uchoa, Primal heuristics for bra
 from __future__ import annotations
 
 import random
-import time
 from math import ceil
 from typing import TYPE_CHECKING
 
@@ -23,6 +22,7 @@ from .pricing import Column
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .generation import Columns
     from .master import MasterSolution
@@ -32,12 +32,12 @@ Filled = tuple[int, Column]
 """A node of a type with what stands on it."""
 
 
-def dive(columns: Columns, start: MasterSolution | None, until: float, rounds: int) -> list[Filled]:
+def dive(columns: Columns, start: MasterSolution | None, until: Deadline, rounds: int) -> list[Filled]:
     """Fill the nodes that are left to the columns; out of time as the master has them, maybe not all."""
     held: list[Filled] = []
     found = start
     while found is not None and any(columns.nodes) and not columns.stopped:
-        late = time.monotonic() >= until
+        late = until.expired
         taken = _take_all(columns, found) if late else _take(columns, found)
         if not taken:
             break
@@ -71,18 +71,18 @@ class Dives:
         self.filled: list[Filled] = []
         self.worth, self._best = 0, 0.0
 
-    def first(self, start: MasterSolution, until: float) -> None:
+    def first(self, start: MasterSolution, until: Deadline) -> None:
         """Make the first plan."""
         self._duals = start
         self._keep(dive(self._columns, start, until, self._params.dive_rounds))
 
-    def improve(self, target: int, until: float) -> None:
+    def improve(self, target: int, until: Deadline) -> None:
         """Empty some nodes and fill them anew, until the plan is worth the target or nothing helps."""
         # where every node is emptied each time, a second dive is like the first
         most_idle = self._params.idle_dives if len(self.filled) > self._params.freed_nodes else 1
         idle = 0
         while self.worth < target and idle < most_idle:
-            if time.monotonic() >= until or self._columns.stopped:
+            if until.expired or self._columns.stopped:
                 break
             # what few nodes cannot give, more of them may: sizes take turns while nothing is better
             stays = self._drawn(self._params.freed_nodes * (1 + idle % self._params.freed_sizes))

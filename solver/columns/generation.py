@@ -15,7 +15,6 @@ Source: Dantzig and Wolfe, Decomposition principle for linear programs.
 from __future__ import annotations
 
 import math
-import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
@@ -31,6 +30,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ..bounds.safe_bounds import Floats
+    from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern
     from .master import MasterSolution
@@ -107,7 +107,7 @@ class Columns:
         """Whether it was to end."""
         return self._stopped
 
-    def tighten(self, until: float, rounds: int, *, whole: bool = False) -> MasterSolution | None:
+    def tighten(self, until: Deadline, rounds: int, *, whole: bool = False) -> MasterSolution | None:
         """Price columns for some rounds at most, then solve the master as it is.
 
         Parameters
@@ -124,10 +124,10 @@ class Columns:
         best, gap, proven = math.inf, self._params.pricing_gap, False
         with ThreadPoolExecutor(self._workers) as pool:
             for _ in range(rounds):
-                if self._stopped or time.monotonic() >= until:
+                if self._stopped or until.expired:
                     break
                 self._master.box(self._center, radius)
-                found = self._solve(until - time.monotonic())
+                found = self._solve(until.remaining)
                 if found is None:
                     break
                 told, columns = self._price(self._pricing, found.classes, pool, until, gap)
@@ -139,7 +139,7 @@ class Columns:
                         best, self._center, proven = told, found.classes, not gap
                 if whole and found.boxed <= self._params.settled * sum(self.nodes):
                     self._master.unbox()
-                    free = self._solve(until - time.monotonic())
+                    free = self._solve(until.remaining)
                     if free is not None and free.value >= self._relaxed - TOLERANCE:
                         return free  # pricing on could not lower the bound below that of the relaxation
                 if not helps and whole and gap:
@@ -154,9 +154,9 @@ class Columns:
             if whole and not (proven and self._exact is self._pricing):
                 self._prove(pool, until)
         self._master.unbox()
-        return self._solve(max(until - time.monotonic(), 1.0))
+        return self._solve(max(until.remaining, 1.0))
 
-    def seed(self, relaxed: Relaxed, until: float) -> None:
+    def seed(self, relaxed: Relaxed, until: Deadline) -> None:
         """Take what stands on the nodes in a relaxation apart into columns, node type by node type."""
         gains = self._gains(relaxed.duals)
 
@@ -168,10 +168,10 @@ class Columns:
                 for column in mine:
                     self._learn(t, column)
 
-    def _apart(self, t: int, rest: Floats, gains: Ints, until: float) -> Iterator[Column]:
+    def _apart(self, t: int, rest: Floats, gains: Ints, until: Deadline) -> Iterator[Column]:
         """Yield columns close to the mean of what is left, each as often as that has all of its pods."""
         nodes = self.nodes[t]
-        while nodes and time.monotonic() < until and not self._stopped:
+        while nodes and not until.expired and not self._stopped:
             mean = rest / nodes
             most = np.ceil(mean - TOLERANCE).astype(np.int64)
             even = self._params.evenness * SCALE * self._weights * mean / np.maximum(most, 1)
@@ -206,7 +206,7 @@ class Columns:
         gains: Ints = np.maximum(self._weights * SCALE - np.ceil(duals * SCALE).astype(np.int64), 0)
         return gains
 
-    def _prove(self, pool: ThreadPoolExecutor, until: float) -> None:
+    def _prove(self, pool: ThreadPoolExecutor, until: Deadline) -> None:
         """Bound the round by the best columns of all patterns, at the best duals known."""
         told, columns = self._price(self._exact, self._center, pool, until, 0.0)
         for t, mine in enumerate(columns):
@@ -222,12 +222,12 @@ class Columns:
         self.bound = bound if self.bound is None else min(bound, self.bound)
 
     def _price(
-        self, models: Sequence[Pricing], duals: Floats, pool: ThreadPoolExecutor, until: float, gap: float
+        self, models: Sequence[Pricing], duals: Floats, pool: ThreadPoolExecutor, until: Deadline, gap: float
     ) -> tuple[int | None, list[list[Column]]]:
         """Find columns at some duals, and the bound that they prove, times `SCALE`; None out of time."""
         gains, prices = self._gains(duals), np.ceil(duals * SCALE).astype(np.int64)
         costs = np.floor(self._costs * SCALE).astype(np.int64)
-        seconds = min(self._params.pricing_limit, max(until - time.monotonic(), 0.01))
+        seconds = min(self._params.pricing_limit, max(until.remaining, 0.01))
 
         def price(t: int) -> tuple[int | None, list[Column]]:
             if self._stopped or not self.nodes[t]:

@@ -14,7 +14,6 @@ Source: docs/model.md.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -33,6 +32,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.rules.spread import SpreadConstraint
     from ...framework.vocabulary.arrays import Bools, Ints
+    from ..deadline import Deadline
     from .slots import Slots
 
 COARSE = 2
@@ -67,7 +67,7 @@ def spread_out(
     slots: Slots,
     weights: Ints,
     new_solver: Callable[[float], cp_model.CpSolver],
-    until: float,
+    until: Deadline,
 ) -> Quotas | None:
     """Choose quotas; None where no coarse constraint ties the pods, or where none are found in time.
 
@@ -93,7 +93,7 @@ def spread_out(
     context.model.maximize(
         sum(w * context.placed([cls]).expression() for w, cls in zip(worth, classes, strict=True))
     )
-    solver = new_solver(max(until - time.monotonic(), 0.01))
+    solver = new_solver(max(until.remaining, 0.01))
     status = run_or_leave(lambda: solver.solve(context.model), solver.stop_search)
     if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
         return None

@@ -12,7 +12,6 @@ plan.
 
 from __future__ import annotations
 
-import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
@@ -31,6 +30,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ...encoders.problem import Problem
+    from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .dive import Filled
     from .params import ColumnParams
@@ -75,7 +75,7 @@ class ColumnSearch:
         if self._columns is not None:
             self._columns.stop()
 
-    def bounds(self, values: Mapping[int, int], until: float) -> dict[int, int]:
+    def bounds(self, values: Mapping[int, int], until: Deadline) -> dict[int, int]:
         """Bound how many pods of each priority are placed.
 
         Parameters
@@ -87,9 +87,7 @@ class ColumnSearch:
         held: dict[int, int] = {}
         for level in self.levels:
             weights = self._of(level).astype(np.int64)
-            relaxed = self._relaxation.solve(
-                weights, held, max(until - time.monotonic(), 0.01), self._interrupter
-            )
+            relaxed = self._relaxation.solve(weights, held, max(until.remaining, 0.01), self._interrupter)
             if relaxed is None:
                 break
             found[level] = relaxed.bound
@@ -104,7 +102,7 @@ class ColumnSearch:
         new_solver: Callable[[float], cp_model.CpSolver],
         workers: int,
         seed: int,
-        until: float,
+        until: Deadline,
     ) -> list[Filled]:
         """Fill the nodes until all bounds known are reached or time is out; maybe no node.
 
@@ -125,7 +123,7 @@ class ColumnSearch:
             )
             self._columns = columns
             columns.seed(relaxed, end)
-            root = time.monotonic() + self._params.root_share * (end - time.monotonic())
+            root = end.fraction(self._params.root_share)
             start = columns.tighten(root, self._params.root_rounds, whole=True)
             if start is None:
                 continue
@@ -137,22 +135,21 @@ class ColumnSearch:
                 break
         return best
 
-    def _relaxations(self, weights: Ints, every: int, until: float) -> Iterator[tuple[Relaxed, float]]:
+    def _relaxations(self, weights: Ints, every: int, until: Deadline) -> Iterator[tuple[Relaxed, Deadline]]:
         """Yield what columns may start from, each with the end of its time.
 
         Where all pods fit in fractions, that they shall leave much room comes first.
         """
         if self._relaxed is None:
-            seconds = max(until - time.monotonic(), 0.01)
+            seconds = max(until.remaining, 0.01)
             self._relaxed = self._relaxation.solve(weights, {}, seconds, self._interrupter)
         if self._relaxed is None:
             return
         if self._relaxed.bound >= every:
-            seconds = max(until - time.monotonic(), 0.01)
+            seconds = max(until.remaining, 0.01)
             spare = self._relaxation.spare(weights, seconds, self._interrupter)
             if spare is not None:
-                now = time.monotonic()
-                yield spare, now + self._params.spare_share * (until - now)
+                yield spare, until.fraction(self._params.spare_share)
         yield self._relaxed, until
 
     def priced_bounds(self, values: Mapping[int, int]) -> dict[int, int]:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...models.errors import InternalError
 
 Work = Callable[[Any, Any, Callable[[Any], None]], Any]
-ProgressListener = Callable[[int, Any], None]
+PartListener = Callable[[int, Any], None]
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class Engine(Protocol):
     slots: int
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """Yield each piece's number and result, in the order in which they are done.
 

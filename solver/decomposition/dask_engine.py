@@ -17,7 +17,7 @@ from .base import Lost
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from .base import ProgressListener, Work
+    from .base import PartListener, Work
 
 # Seconds to wait for an existing scheduler.
 PATIENCE = 10.0
@@ -106,7 +106,7 @@ class DaskEngine:
         self.slots = max(slots, 1)
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         [everywhere] = self._client.scatter([shared], broadcast=True, hash=False)

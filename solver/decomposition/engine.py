@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ..options import SolveOptions
-    from .base import Engine, ProgressListener, Work
+    from .base import Engine, PartListener, Work
 
 
 def require_engine(options: SolveOptions) -> None:
@@ -63,7 +63,7 @@ class Here:
     slots = 1
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         for number, piece in enumerate(pieces):
@@ -85,7 +85,7 @@ class Processes:
         self._told: set[Connection] = set()
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: ProgressListener
+        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         waiting = enumerate(pieces)
@@ -139,7 +139,7 @@ class Processes:
         if self._interrupted and ours not in self._told and process.is_alive():
             os.kill(process.pid, signal.SIGINT)
 
-    def _hear(self, connection: Connection, watch: ProgressListener) -> Iterator[tuple[int, Any]]:
+    def _hear(self, connection: Connection, watch: PartListener) -> Iterator[tuple[int, Any]]:
         number, process = self._running[connection]
         try:
             kind, content = connection.recv()

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ...framework.build import build_cluster
-from ..deadline import OutOfTime
+from ..deadline import Deadline, OutOfTime, monotonic
 from ..plans.objective import valuate
 from ..plans.replay import follow, inadmissible
 from ..search.tier_search import Search
@@ -76,12 +75,12 @@ class PartResult:
 
 def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]) -> PartResult:
     """Search one part; the function that engines run."""
-    start = time.monotonic()
+    start = monotonic()
     options = replace(shared.options, time_limit=max(piece.seconds, LEAST_SECONDS), workers=piece.workers)
     cluster = shared.cluster.with_queue(piece.pods)
     candidate = in_part(cluster, piece.candidate)
     try:
-        problem = classes(cluster, start, start + options.time_limit)
+        problem = classes(cluster, start, Deadline(start + options.time_limit))
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
     search = Search(problem, options, report, start)

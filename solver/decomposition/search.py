@@ -23,13 +23,12 @@ on only bounds that hold for every plan add up: the trivial bound of the tier in
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
-from ..deadline import OutOfTime
+from ..deadline import Deadline, OutOfTime, monotonic
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
 from ..search.incumbent import Incumbent
@@ -101,13 +100,13 @@ def search_round(
     warm_start : WarmStart
         What an earlier round leaves for this one; its bounds serve a round that is searched as a whole.
     """
-    deadline = start + options.time_limit
+    deadline = Deadline(start + options.time_limit)
     try:
         problem = classes(cluster, start, deadline, watch)
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
-    if time.monotonic() < deadline:  # otherwise what costs no search is done for all parts at once
+    if not deadline.expired:  # otherwise what costs no search is done for all parts at once
         parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(LEAST if least is None else least, weight // MOST))
@@ -152,7 +151,7 @@ class _Parts:
         self._options = options
         self._progress = progress
         self._start = start
-        self._deadline = start + options.time_limit
+        self._deadline = Deadline(start + options.time_limit)
         self._base = valuate(cluster, Outcome(), options.prefer)
         self._begun: dict[int, float] = {}
 
@@ -188,10 +187,10 @@ class _Parts:
         for number, part in enumerate(parts):
             if any(result.interrupted for result in results.values()):
                 return
-            left = self._deadline - time.monotonic()
+            left = self._deadline.remaining
             share = left * slots * (part.weight + 1) / left_over
             at_once = min(slots, len(parts) - len(results))
-            self._begun[number] = time.monotonic() - self._start
+            self._begun[number] = monotonic() - self._start
             yield Piece(
                 pods=part.pods,
                 candidate=restrict(self._cluster, self._greedy, part),
@@ -213,7 +212,7 @@ class _Parts:
 
     def _report(self, progress: Progress) -> None:
         if self._progress is not None:
-            self._progress(replace(progress, seconds=time.monotonic() - self._start))
+            self._progress(replace(progress, seconds=monotonic() - self._start))
 
     def _together(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
         best = unite([result.best for result in results])

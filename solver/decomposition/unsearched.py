@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -10,7 +9,7 @@ from ...encoders.build import build_problem
 from ...framework.state.state import State
 from ...models.progress import unwatched
 from ..bounds.trivial import trivial_bound
-from ..deadline import until
+from ..deadline import Deadline, monotonic
 from ..plans.nominations import derive_nominations
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
@@ -48,7 +47,9 @@ def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
     return Unsearched(best, valuation, {t.name: trivial_bound(cluster, t.name) for t in valuation.tiers})
 
 
-def classes(cluster: Cluster, start: float, deadline: float, watch: ProgressListener = unwatched) -> Problem:
+def classes(
+    cluster: Cluster, start: float, deadline: Deadline, watch: ProgressListener = unwatched
+) -> Problem:
     """Build the classes of a round, or of a part of one.
 
     Without them nothing can be said of it, so a share of what was spent until now is for that, even where the
@@ -58,7 +59,7 @@ def classes(cluster: Cluster, start: float, deadline: float, watch: ProgressList
     ----------
     start : float
         When the time of the round or the part began, on the monotonic clock.
-    deadline : float
+    deadline : Deadline
         Its end.
     watch : ProgressListener
         Hears of classes being built.
@@ -68,6 +69,5 @@ def classes(cluster: Cluster, start: float, deadline: float, watch: ProgressList
     OutOfTime
         Where that takes longer.
     """
-    now = time.monotonic()
-    moment = default_params().last_classes(now - start)
-    return build_problem(cluster, until(max(deadline, now + moment), watch))
+    moment = default_params().last_classes(monotonic() - start)
+    return build_problem(cluster, max(deadline, Deadline.after(moment)).enforcing(watch))

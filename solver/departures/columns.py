@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem, VictimClass
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..bounds.safe_bounds import Floats
+    from ..deadline import Deadline
     from ..refill.blueprint import Sides
     from .choices import Choices
     from .demand import Demand, Scarce
@@ -70,7 +70,7 @@ class Departures:
         self._of_groups: list[GroupColumn] = []
         self._best: tuple[Prices, Best] | None = None
 
-    def bound(self, name: str, held: Mapping[str, int], until: float, attained: int) -> int | None:
+    def bound(self, name: str, held: Mapping[str, int], until: Deadline, attained: int) -> int | None:
         """Bound a tier from below, given the tiers held; None where no prices were found.
 
         Parameters
@@ -88,10 +88,10 @@ class Departures:
         least = params.least_box * self.weight
         middle, radius = center.pods, np.maximum(params.box * center.pods, least)
         for _ in range(params.rounds):
-            if -(-bound // SCALE) >= attained or time.monotonic() >= until:
+            if -(-bound // SCALE) >= attained or until.expired:
                 break
             master.box(middle, radius)
-            found = master.solve(until - time.monotonic())
+            found = master.solve(until.remaining)
             if found is None:
                 break
             value = self._add_groups(found, name, held, master)
@@ -122,7 +122,7 @@ class Departures:
             found.append(sorted(mine, key=lambda v: (-int((*v.usage, 1)[rows[0]]), v.index)))
         return found
 
-    def _first_prices(self, name: str, held: Mapping[str, int], until: float) -> MasterSolution | None:
+    def _first_prices(self, name: str, held: Mapping[str, int], until: Deadline) -> MasterSolution | None:
         """Return the prices of sums over all nodes."""
         scarce, demand = self._scarce, self.demand
         nowhere = np.zeros(0, dtype=np.int64)
@@ -143,7 +143,7 @@ class Departures:
         master.pool(demand.need, room / scarce.units[:, 0], victims)
         zeros = np.zeros(len(demand.size))
         master.box(zeros, zeros + HIGHEST)
-        return master.solve(until - time.monotonic())
+        return master.solve(until.remaining)
 
     def find(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
         """Find columns at the master's prices, and give it those; return how many were unknown."""

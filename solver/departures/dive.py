@@ -7,7 +7,6 @@ are found at the new prices, and so on. It ends where the value rises: what is l
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -18,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..bounds.safe_bounds import Floats
+    from ..deadline import Deadline
     from .columns import Column, Departures
     from .master import MasterSolution
 
@@ -26,7 +26,7 @@ NOTHING = 1e-6
 
 
 def dive(
-    departures: Departures, name: str, held: Mapping[str, int], until: float
+    departures: Departures, name: str, held: Mapping[str, int], until: Deadline
 ) -> dict[int, Column] | None:
     """Return a column for each node, as far as time allows; None where the master fails at once."""
     params, free = departures.params, departures.choices.times.copy()
@@ -61,16 +61,16 @@ def dive(
 
 
 def _priced(
-    departures: Departures, name: str, held: Mapping[str, int], master: Master, until: float
+    departures: Departures, name: str, held: Mapping[str, int], master: Master, until: Deadline
 ) -> MasterSolution | None:
     """Solve the master, with columns that are found at its prices; None out of time."""
     for _ in range(departures.params.dive_rounds):
-        found = master.solve(until - time.monotonic())
-        if found is None or time.monotonic() >= until:
+        found = master.solve(until.remaining)
+        if found is None or until.expired:
             return None
         if not departures.find(found, name, held, master):
             return found
-    return master.solve(until - time.monotonic())
+    return master.solve(until.remaining)
 
 
 def _rounded(departures: Departures, taken: Mapping[int, int], often: Floats) -> dict[int, Column]:

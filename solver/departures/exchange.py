@@ -10,7 +10,6 @@ A pod that is left out, and a victim beyond a tier held, cost more than one vict
 
 from __future__ import annotations
 
-import time
 from random import Random
 from typing import TYPE_CHECKING
 
@@ -23,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
     from .columns import Column, Departures
 
 # More victims than a tier can count.
@@ -56,11 +56,11 @@ class Exchange:
             self._known.setdefault(column.kind, []).append(column)
         self._leaving: dict[int, Ints] = {}
 
-    def run(self, seed: int, bound: int, until: float) -> None:
+    def run(self, seed: int, bound: int, until: Deadline) -> None:
         """Exchange columns until the bound is attained, little is gained, or time is out."""
         params, random = self._departures.params, Random(seed)
         nodes, stalled = sorted(self.columns), 0
-        while stalled < params.exchange_stall and time.monotonic() < until:
+        while stalled < params.exchange_stall and not until.expired:
             before = self.cost
             self._step(random.sample(nodes, min(params.exchanged, len(nodes))))
             if self.cost is not None and self.cost <= bound:

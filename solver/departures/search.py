@@ -9,7 +9,6 @@ by exchanges on a few nodes at a time (`solver.departures.exchange`).
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
@@ -30,6 +29,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ...encoders.problem import Problem
+    from ..deadline import Deadline
     from ..refill.blueprint import Sides
     from .columns import Departures
     from .params import DepartureParams
@@ -52,7 +52,7 @@ class Departing:
     params: DepartureParams = DEFAULT
     _known: tuple[tuple[tuple[str, int], ...], Departures | None] | None = field(default=None, init=False)
 
-    def bound(self, name: str, held: Sequence[tuple[str, int]], attained: int, until: float) -> int | None:
+    def bound(self, name: str, held: Sequence[tuple[str, int]], attained: int, until: Deadline) -> int | None:
         """Bound a tier given those held, up to the value attained; None where nothing is said of it."""
         departures = self._departures(held)
         if departures is None or name not in departures.kinds.tiers:
@@ -64,7 +64,7 @@ class Departing:
         tier: tuple[str, int],
         held: Sequence[tuple[str, int]],
         standing: Mapping[tuple[int, int], int],
-        until: float,
+        until: Deadline,
     ) -> Departed | None:
         """Look for a plan that is better in a tier than the best one; None where none was found.
 
@@ -82,8 +82,8 @@ class Departing:
         by_sides = departures.with_demand(departures.demand_by_sides(sides, standing))
         if by_sides is None:
             return None
-        (name, bound), params, now = tier, self.params, time.monotonic()
-        priced, dived = (now + part * (until - now) for part in (params.price_share, params.dive_until))
+        (name, bound), params = tier, self.params
+        priced, dived = until.fraction(params.price_share), until.fraction(params.dive_until)
         by_sides.bound(name, dict(held), priced, sum(v.size for v in self.problem.victims) + 1)
         by_sides.forget(params.most_excess)
         columns = dive(by_sides, name, dict(held), dived)

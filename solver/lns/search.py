@@ -11,7 +11,6 @@ checked against all rows that it touches. From time to time the patterns of past
 from __future__ import annotations
 
 import threading
-import time
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
@@ -28,6 +27,7 @@ from .params import DEFAULT
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Mapping, Sequence
 
+    from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
     from ..model.sparse_rows import Ints, Rows
@@ -149,25 +149,23 @@ class LargeNeighbourhoodSearch:
         """The current point as a solution."""
         return self.variable_index.solution(self._submodels.x)
 
-    def run(self, until: float) -> Generator[bool, None, None]:
+    def run(self, until: Deadline) -> Generator[bool, None, None]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
         workers = self._options.workers
         running: dict[Future[StepResult], _Step | RecombinationAttempt] = {}
         self._stopped.clear()
         pool = ThreadPoolExecutor(workers)
         try:
-            while time.monotonic() < until:
+            while not until.expired:
                 while len(running) < workers:
-                    left = until - time.monotonic()
+                    left = until.remaining
                     step = self._recombine(left) or self._draw(left)
                     if step is None:
                         break
                     running[pool.submit(self._search, step)] = step
                 if not running:
                     return
-                done, _ = wait(
-                    running, timeout=max(until - time.monotonic(), 0.0), return_when=FIRST_COMPLETED
-                )
+                done, _ = wait(running, timeout=max(until.remaining, 0.0), return_when=FIRST_COMPLETED)
                 for future in done:
                     yield self._take(running.pop(future), future.result())
         finally:

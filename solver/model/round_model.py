@@ -8,7 +8,6 @@ variables.
 from __future__ import annotations
 
 import math
-import time
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cached_property
@@ -22,6 +21,7 @@ from ...encoders.devices.variables import device_variables
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
+from ..deadline import monotonic
 from .cp_solver import cp_solver
 from .interrupts import run_interruptibly, run_or_leave
 from .sparse_rows import Rows, rows_of
@@ -112,9 +112,9 @@ class RoundModel:
         rows, first = self._rows, self._read_constraints
         if rows is None or first < self.constraints:
             known = 0 if rows is None else len(rows.low)
-            start = time.monotonic()
+            start = monotonic()
             new = rows_of(self.context.model, first, known, self.watch)
-            self.reading_seconds = max(self.reading_seconds, time.monotonic() - start)
+            self.reading_seconds = max(self.reading_seconds, monotonic() - start)
             self._rows = rows = new if rows is None else rows.joined(new)
             self._read_constraints = self.constraints
         return rows

@@ -6,7 +6,6 @@ leave first. Source: docs/model.md.
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -29,6 +28,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ...framework.state.state import State
     from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
     from ..model.solution import Solution
     from ..plans.outcome import Outcome
     from .sequencer import Sequencer
@@ -69,7 +69,7 @@ def complete(
     *,
     order: Iterable[int] | None = None,
     choose: Callable[[State, int, Ints], int] | None = None,
-    until: float | None = None,
+    until: Deadline | None = None,
 ) -> Completed:
     """Follow valid moves, then bind one after the other whatever still passes somewhere.
 
@@ -79,8 +79,6 @@ def complete(
         The pending pods; in queue order by default.
     choose : callable, optional
         From the state, a pod and the nodes where it passes, the node that it goes to; by default the first.
-    until : float, optional
-        When to stop, on the monotonic clock.
     """
     cluster = problem.cluster
     state = problem.state.copy()
@@ -94,7 +92,7 @@ def complete(
         kind = kind_of(cluster, state, i)
         if kind in hopeless:
             continue
-        if until is not None and time.monotonic() > until:
+        if until is not None and until.expired:
             break
         joining = nodes_for_member(cluster, state, i)
         if not joining.any():
@@ -114,7 +112,7 @@ def complete(
     return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
 
 
-def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, until: float) -> Completed:
+def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, until: Deadline) -> Completed:
     """Put an assignment in an order; if none is found in time, keep the part that is admissible by itself."""
     result = sequencer.order(assignment, until)
     moves = result.moves

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -16,6 +15,7 @@ if TYPE_CHECKING:
 
     from ...framework.state.moves import Move
     from ...framework.state.state import State
+    from ..deadline import Deadline
     from ..model.component import Component
     from .assignment import Assignment
     from .context import OrderContext
@@ -57,7 +57,7 @@ class DfsOrder:
         component: Component,
         base: State,
         limit: int,
-        deadline: float,
+        deadline: Deadline,
         claims: Iterable[int] = (),
     ) -> None:
         self._context = context
@@ -112,7 +112,7 @@ class DfsOrder:
         if key in self._seen:
             return False
         self._seen.add(key)
-        if len(self._seen) > self._limit or time.monotonic() > self._deadline:
+        if len(self._seen) > self._limit or self._deadline.expired:
             self._complete = False
             return False
         return self._bind_one(present) or self._move_victim(present) or self._deallocate_one()

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.state.moves import Move
     from ...framework.state.state import State
+    from ..deadline import Deadline
     from .assignment import Assignment
 
 
@@ -56,7 +57,7 @@ class Sequencer:
         self.context = OrderContext(problem)
         self._limit = limit
 
-    def order(self, assignment: Assignment, deadline: float) -> OrderResult:
+    def order(self, assignment: Assignment, deadline: Deadline) -> OrderResult:
         """Find an order, or prove that there is none."""
         greedy = GreedyOrder(self.context, assignment)
         if greedy.run():
@@ -83,7 +84,9 @@ class Sequencer:
         context = self.context
         return context.class_of[pod].index in context.relations.heedless, context.rank[pod]
 
-    def _as_a_whole(self, assignment: Assignment, partial: tuple[Move, ...], deadline: float) -> OrderResult:
+    def _as_a_whole(
+        self, assignment: Assignment, partial: tuple[Move, ...], deadline: Deadline
+    ) -> OrderResult:
         """Search all steps together: a pod that seemed to fit in any order does not."""
         problem = self._problem
         whole = Component(
@@ -106,7 +109,7 @@ class Sequencer:
         component: Component,
         base: State,
         limit: int,
-        deadline: float,
+        deadline: Deadline,
     ) -> DfsResult:
         """Append an order of a component to the moves before it, if one is found.
 

@@ -18,7 +18,6 @@ partitioning formulation.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -31,6 +30,7 @@ if TYPE_CHECKING:
 
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..bounds.safe_bounds import Floats
+    from ..deadline import Deadline
     from .pool import Counts
 
 # Prices are multiples of 1 / SCALE; sums over the pods of a node are exact in 64-bit floats.
@@ -155,14 +155,14 @@ class Relaxation:
         for row, number in zip(self._spare, spare, strict=True):
             row.upper_bound = float(number)
 
-    def solve(self, demand: Ints, until: float, most: float = np.inf) -> Relaxed | None:
+    def solve(self, demand: Ints, until: Deadline, most: float = np.inf) -> Relaxed | None:
         """Solve it for so many pods of each class.
 
         None where that fails, time is out, or more nodes than `most` are taken.
         """
         for row, number in zip(self._rows, demand.tolist(), strict=True):
             row.lower_bound = float(number)
-        while (seconds := until - time.monotonic()) > 0:
+        while (seconds := until.remaining) > 0:
             result = self._solver.solve(seconds)
             if result is None:
                 return None

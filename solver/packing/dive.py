@@ -15,6 +15,7 @@ from .covering import TOLERANCE
 
 if TYPE_CHECKING:
     from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
     from .covering import Covering, Relaxation, Relaxed
     from .params import PackingParams
 
@@ -30,7 +31,7 @@ class _Step:
 
 
 def dive(
-    covering: Covering, relaxation: Relaxation, seed: int, params: PackingParams, until: float
+    covering: Covering, relaxation: Relaxation, seed: int, params: PackingParams, until: Deadline
 ) -> list[int] | None:
     """Look for patterns, one for each node or fewer, that cover enough; None where none were found.
 

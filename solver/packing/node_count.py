@@ -13,7 +13,6 @@ what is found is yet to be put in order.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from functools import cached_property
@@ -34,6 +33,7 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Bools, Ints
+    from ..deadline import Deadline
     from .params import PackingParams
     from .pool import Counts
 
@@ -93,7 +93,7 @@ class NodeCount:
             self._pools[level] = self._pool(level, int(most))
         return self._pools[level] is not None
 
-    def decide(self, held: Sequence[tuple[str, int]], name: str, target: int, until: float) -> Answer:
+    def decide(self, held: Sequence[tuple[str, int]], name: str, target: int, until: Deadline) -> Answer:
         """Decide whether a tier attains a target.
 
         Parameters
@@ -103,7 +103,7 @@ class NodeCount:
         """
         least = {**dict(held), name: target}
         level = self._level(name)
-        if not self.lists(name, until - time.monotonic()):
+        if not self.lists(name, until.remaining):
             return Answer(Verdict.OPEN)
         pool = self._pools[level]
         assert pool is not None
@@ -157,7 +157,7 @@ class NodeCount:
         spare = [int(sizes[g].sum()) - least.get(name, 0) for g, name in zip(groups, names, strict=True)]
         return Covering(patterns, int(self.nodes.sum()), sizes, groups, spare)
 
-    def _choose(self, chosen: Ints, covering: Covering, until: float) -> Answer:
+    def _choose(self, chosen: Ints, covering: Covering, until: Deadline) -> Answer:
         """Let CP-SAT decide."""
         model = cp_model.CpModel()
         taken = [model.new_int_var(0, covering.nodes, "") for _ in covering.patterns]
@@ -170,7 +170,7 @@ class NodeCount:
             model.add(covered + out[c] >= size)
         for classes, spare in zip(covering.tiers, covering.spare, strict=True):
             model.add(cp_model.LinearExpr.sum([out[c] for c in classes.tolist()]) <= spare)
-        solver = self.new_solver(until - time.monotonic())
+        solver = self.new_solver(until.remaining)
         solver.parameters.num_workers = 1
         solver.parameters.max_deterministic_time = self.params.choice_work
         # a tree over the LP decides it: probing costs more than it gives

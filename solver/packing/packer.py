@@ -16,7 +16,6 @@ steps is that of bin completion (Korf, A new algorithm for optimal bin packing).
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
 
     from ...framework.vocabulary.arrays import Ints
     from ..bounds.safe_bounds import Floats
+    from ..deadline import Deadline
     from .params import PackingParams
     from .side import Side
 
@@ -68,7 +68,7 @@ class Packer:
         self._pool, self._closeness = params.pool, 1.0
         self._fills = 0
 
-    def run(self, until: float, effort: int) -> Ints | None:
+    def run(self, until: Deadline, effort: int) -> Ints | None:
         """Pack all pods; None where that was not achieved in time, or in so many attempts.
 
         Parameters
@@ -86,7 +86,7 @@ class Packer:
         left = self._side.demand.copy()
         # a few nodes are filled together at once: another attempt finds little else
         most = effort * max(nodes - params.last, 0) + params.few
-        while self._fills < most and time.monotonic() < until:
+        while self._fills < most and not until.expired:
             if len(free) <= params.last:
                 self._fills += 1
                 last = self._finish(free, left)

@@ -9,7 +9,6 @@ stricter than they are for some orders, and so are the limits of each side: what
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -27,6 +26,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...encoders.topology_spread import SpreadGroup
     from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
     from ..refill.blueprint import Sides
     from .params import PackingParams
 
@@ -55,7 +55,7 @@ def quotas(
     names: Sequence[str],
     new_solver: Callable[[float], cp_model.CpSolver],
     params: PackingParams,
-    until: float,
+    until: Deadline,
 ) -> Quotas | None:
     """Decide by sums who stands on each side; None where no numbers were found in time.
 
@@ -88,7 +88,7 @@ def quotas(
             sums.model.minimize((1 if goal.sense == "min" else -1) * goal.terms.expression())
         else:
             continue
-        seconds = min(params.quota_limit, until - time.monotonic())
+        seconds = min(params.quota_limit, until.remaining)
         if seconds <= 0:
             return None
         solver = new_solver(seconds)

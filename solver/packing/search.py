@@ -10,7 +10,6 @@ Nothing here is a proof: what comes out is completed, put in order and valued li
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -18,6 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ..deadline import Deadline, monotonic
 from ..refill.blueprint import sides_of
 from ..refill.finish import Finish
 from .best_fit import best_fit
@@ -85,7 +85,7 @@ class Packing:
         return bool(np.logical_or.reduce(self.sides.nodes)[self.node_count.nodes].all())
 
     def plan(
-        self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: float
+        self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: Deadline
     ) -> Packed | None:
         """Look for a plan with tiers no worse than the values held, and as good as can be in some others.
 
@@ -121,27 +121,26 @@ class Packing:
         return self.restored(counts)
 
     def _quotas_of(
-        self, held: Sequence[tuple[str, int]], names: Sequence[str], until: float
+        self, held: Sequence[tuple[str, int]], names: Sequence[str], until: Deadline
     ) -> tuple[Quotas, float] | None:
         """Return the quotas, the same in another course of the search, and the seconds they took."""
         asked = (*held, *names)
         if asked not in self._quotas:
-            start = time.monotonic()
+            start = monotonic()
             found = quotas(self.problem, self.sides, held, names, self.new_solver, self.params, until)
             if found is None:
                 return None
-            self._quotas[asked] = found, time.monotonic() - start
+            self._quotas[asked] = found, monotonic() - start
         return self._quotas[asked]
 
     def _packed(
-        self, side: Side, seed: Sequence[int], effort: int, until: float, worth: float
+        self, side: Side, seed: Sequence[int], effort: int, until: Deadline, worth: float
     ) -> Ints | None:
         """Pack a side; more fillings follow while all took fewer seconds than it is worth."""
-        start = time.monotonic()
+        start = monotonic()
         while True:
             found = Packer(side, (*seed, effort), self.new_solver, self.params).run(until, effort)
-            now = time.monotonic()
-            if found is not None or now - start >= worth or now >= until:
+            if found is not None or monotonic() - start >= worth or until.expired:
                 return found
             effort *= self.params.more_fillings
 

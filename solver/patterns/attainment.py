@@ -9,7 +9,6 @@ If no choice of them exists, the bound falls by one, and if one exists, it is a 
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -25,6 +24,7 @@ from .slack_bounds import SlackBounds
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ..deadline import Deadline
     from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeTypes
     from .params import PatternParams
@@ -64,7 +64,7 @@ class Attainment:
         if self._solver is not None:
             self._solver.stop_search()
 
-    def decide(self, target: int, until: float) -> tuple[bool, Ints | None]:
+    def decide(self, target: int, until: Deadline) -> tuple[bool, Ints | None]:
         """Look for a solution that costs no more than a target.
 
         Returns
@@ -80,29 +80,29 @@ class Attainment:
         listed = self._patterns(slack, until)
         if listed is None:
             return False, None
-        floor, ceiling = slack.linking(0.5 * (time.monotonic() + until))
+        floor, ceiling = slack.linking(until.fraction(0.5))
         master = IntegerMaster(
             replace(self._links, floor=floor, ceiling=ceiling), self._blocks, listed, self._cost
         )
         master.model.add(master.total <= target)
-        self._solver = self._new_solver(until - time.monotonic())
+        self._solver = self._new_solver(until.remaining)
         # a tree over the LP decides it: more workers look for solutions, probing costs more than it gives
         self._solver.parameters.num_workers = 1
         self._solver.parameters.cp_model_probing_level = 0
-        if self._stopped or time.monotonic() >= until:
+        if self._stopped or until.expired:
             return False, None
         status = self._solver.solve(master.model)
         if status in (cp_model.OPTIMAL, cp_model.FEASIBLE):
             return True, master.read(self._solver, len(self._cost))
         return status == cp_model.INFEASIBLE, None
 
-    def _patterns(self, slack: SlackBounds, until: float) -> list[list[Ints]] | None:
+    def _patterns(self, slack: SlackBounds, until: Deadline) -> list[list[Ints]] | None:
         """List the patterns of each type; None where that cannot be done, or not in time."""
         listed: list[list[Ints]] = []
         left = self._params.max_enumerated_patterns
         for kind in self._blocks.types:
             rows = knapsacks(self._rows, kind)
-            if not len(rows.ceiling) or self._stopped or time.monotonic() >= until:
+            if not len(rows.ceiling) or self._stopped or until.expired:
                 return None
             found = patterns_within(
                 self._rows, kind, rows, slack.floors(kind, rows.weights, until), most=left

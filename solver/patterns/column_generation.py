@@ -19,7 +19,6 @@ Dantzig-Wolfe decomposition for linear mixed-integer programming.
 from __future__ import annotations
 
 import math
-import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -28,6 +27,7 @@ import numpy as np
 
 from ..bounds.lp_relaxation import linear
 from ..bounds.safe_bounds import least, reduced_costs, sum_below, usable
+from ..deadline import Deadline, monotonic
 from .integer_master import Effects, IntegerMaster
 from .params import DEFAULT
 from .pricing import Pricing
@@ -117,7 +117,7 @@ class ColumnGeneration:
         for part in self._pricing:
             part.stop()
 
-    def tighten(self, until: float, workers: int, target: int) -> None:
+    def tighten(self, until: Deadline, workers: int, target: int) -> None:
         """Price patterns until the bound cannot rise, reaches the target, or time is out."""
         master = RestrictedMaster(self._links, self._blocks, self._cost)
         for k, kind in enumerate(self._blocks.types):
@@ -126,18 +126,16 @@ class ColumnGeneration:
         params = self._params
         smooth, gap, slow = params.smoothing, 0.0, False
         with ThreadPoolExecutor(workers) as pool:
-            while time.monotonic() < until and not self._stopped:
-                prices = master.solve(until - time.monotonic())
+            while not until.expired and not self._stopped:
+                prices = master.solve(until.remaining)
                 if prices is None:
                     return
                 if self._stable is None:
                     smooth = 0.0
                 center = prices.rows if self._stable is None else self._stable[1]
-                begin = time.monotonic()
+                begin = monotonic()
                 found = self._price(smooth * center + (1 - smooth) * prices.rows, pool, workers, until, gap)
-                slow |= time.monotonic() - begin > params.slow_pricing * math.ceil(
-                    len(self._pricing) / workers
-                )
+                slow |= monotonic() - begin > params.slow_pricing * math.ceil(len(self._pricing) / workers)
                 gained = self._add(master, prices, found)
                 if self.bound is not None and self.bound >= min(target, math.ceil(prices.value - TOLERANCE)):
                     return
@@ -168,7 +166,7 @@ class ColumnGeneration:
         return helps
 
     def _price(
-        self, duals: Floats, pool: ThreadPoolExecutor, workers: int, until: float, gap: float
+        self, duals: Floats, pool: ThreadPoolExecutor, workers: int, until: Deadline, gap: float
     ) -> list[list[Ints]]:
         """Find patterns that help at some duals, and the bound that this proves."""
         y, sides = usable(self._links, duals)
@@ -178,7 +176,7 @@ class ColumnGeneration:
         threads = max(1, workers // len(self._pricing))
 
         def price(part: Pricing) -> tuple[int | None, list[Ints]]:
-            return part.best(costs[part.kind.first], until - time.monotonic(), threads, gap)
+            return part.best(costs[part.kind.first], until.remaining, threads, gap)
 
         answers = list(pool.map(price, self._pricing))
         told = [bound for bound, _ in answers if bound is not None]

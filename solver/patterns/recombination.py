@@ -8,11 +8,11 @@ solutions have to be checked.
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ..bounds.lp_relaxation import linear
+from ..deadline import monotonic
 from .integer_master import IntegerMaster
 from .params import DEFAULT
 
@@ -75,7 +75,7 @@ class Recombination:
         self._params = params
         self._links = linear(rows.subset(blocks.linking))
         self._blocks, self._patterns, self._new_solver = blocks, patterns, new_solver
-        self._due: float | None = time.monotonic() + params.recombination_delay
+        self._due: float | None = monotonic() + params.recombination_delay
         self._last: Ints | None = None
         self._new = 0
 
@@ -86,7 +86,7 @@ class Recombination:
 
     def attempt(self, cost: Ints, seconds: float) -> RecombinationAttempt | None:
         """Prepare an attempt from the last solution seen; None if it is too early or no pattern is new."""
-        now = time.monotonic()
+        now = monotonic()
         if self._last is None or not self._new or self._due is None or now < self._due:
             return None
         self._due, self._new = None, 0
@@ -97,5 +97,5 @@ class Recombination:
         return RecombinationAttempt(master, self._last, solver, partial(self._rest, now))
 
     def _rest(self, since: float) -> None:
-        now = time.monotonic()
+        now = monotonic()
         self._due = now + (now - since) / self._params.recombination_share

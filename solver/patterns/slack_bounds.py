@@ -10,7 +10,6 @@ all: the program is as small as if there were two nodes of each type.
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -22,6 +21,7 @@ from ..model.sparse_rows import Rows, Sparse
 if TYPE_CHECKING:
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
+    from ..deadline import Deadline
     from ..model.sparse_rows import Bools, Ints
     from .node_types import NodeType, NodeTypes
 
@@ -91,7 +91,7 @@ class SlackBounds:
             literals=Sparse(np.zeros_like(terms.start), terms.column[:0], terms.value[:0]),
         )
 
-    def floors(self, kind: NodeType, weights: Ints, until: float) -> Ints:
+    def floors(self, kind: NodeType, weights: Ints, until: Deadline) -> Ints:
         """Bound from below what some sums over one block of a type can be.
 
         Parameters
@@ -101,7 +101,7 @@ class SlackBounds:
         """
         return np.array([self._least(self._vector(kind.first, w, self._first), until) for w in weights])
 
-    def linking(self, until: float) -> tuple[Ints, Ints]:
+    def linking(self, until: Deadline) -> tuple[Ints, Ints]:
         """Return the sides of the linking rows, with bounds in place of open ones."""
         floor, ceiling = self._links.floor.copy(), self._links.ceiling.copy()
         for r in range(len(floor)):
@@ -112,8 +112,8 @@ class SlackBounds:
                 ceiling[r] = -most
         return floor, ceiling
 
-    def _least(self, vector: Ints, until: float) -> int:
-        left = until - time.monotonic()
+    def _least(self, vector: Ints, until: Deadline) -> int:
+        left = until.remaining
         found = relaxed(self._program, vector, left, self._interrupter) if left > 0 else None
         # far from the best duals a bound may be any number, also one that no row can have
         return LOWEST if found is None or found < LOWEST else min(found, HIGHEST)

@@ -18,6 +18,7 @@ from ...framework.runs.diagnosis import diagnose
 from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ...models.memory import collection_paused
+from ..deadline import monotonic
 from .apply import devices_lacking
 from .document import left_out, nominate_waiting, steps_of
 from .nominations import derive_nominations
@@ -64,7 +65,7 @@ class Spent(NamedTuple):
     @classmethod
     def now(cls) -> Spent:
         """Read both clocks."""
-        return cls(time.monotonic(), time.thread_time())
+        return cls(monotonic(), time.thread_time())
 
     def since(self) -> Spent:
         """Return what was spent since these were read."""

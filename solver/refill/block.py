@@ -9,7 +9,6 @@ The swaps matter most: what a node has free leaves a residue that only other vic
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from random import Random
 from typing import TYPE_CHECKING, TypeAlias
@@ -20,6 +19,7 @@ from .params import DEFAULT
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..deadline import Deadline
     from .params import RefillParams
 
 
@@ -101,11 +101,11 @@ class BlockSearch:
         self._choose_victims()
         self._first_fill()
 
-    def run(self, until: float) -> Filled:
+    def run(self, until: Deadline) -> Filled:
         """Take moves until nothing is left over, there were enough of them, or time is out."""
         most = self._params.moves_per_node * len(self._nodes)
         while self.left and self.moves < most:
-            if self.moves % self._params.look_up == 0 and time.monotonic() > until:
+            if self.moves % self._params.look_up == 0 and until.expired:
                 break
             self._move()
             self.moves += 1

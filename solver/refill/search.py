@@ -10,7 +10,6 @@ Nothing here is a proof: what comes out is completed, put in order and valued li
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -18,6 +17,7 @@ from functools import cached_property
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
+from ..deadline import Deadline, monotonic
 from .block import Block, BlockSearch
 from .blueprint import sides_of, suits
 from .division import Division
@@ -73,7 +73,7 @@ class Refilled(NamedTuple):
 
 def search_block(task: Task) -> Filled:
     """Search one block."""
-    until = time.monotonic() + task.seconds
+    until = Deadline.after(task.seconds)
     return BlockSearch(task.block, task.seed, task.params).run(until)
 
 
@@ -106,7 +106,9 @@ class Refill:
         least = self.params.least_nodes * len(self.sides.nodes)
         return nodes >= least and pods >= self.params.least_pods * nodes
 
-    def carry_out(self, plan: Blueprint, seed: int, until: float, *, again: bool = False) -> Refilled | None:
+    def carry_out(
+        self, plan: Blueprint, seed: int, until: Deadline, *, again: bool = False
+    ) -> Refilled | None:
         """Search for a place for everyone; None where some found none even with one more victim.
 
         Parameters
@@ -121,17 +123,17 @@ class Refill:
         for number, filled in self.side_by_side(search_block, len(pieces), self._tasks(pieces, seed, until)):
             self._read(pieces[number], filled, counts, leaving)
             left += [(c, pieces[number].side) for c in filled.left]
-        searched = time.monotonic()
+        searched = monotonic()
         finish = Finish(self.problem, self.sides, counts, leaving)
         if not finish.place(left):
             return None
         finish.restore()
         return Refilled(+finish.counts, +finish.leaving, len(left), searched)
 
-    def _tasks(self, pieces: Sequence[Piece], seed: int, until: float) -> Iterator[Task]:
+    def _tasks(self, pieces: Sequence[Piece], seed: int, until: Deadline) -> Iterator[Task]:
         """Give each block its share of the time that is left when its turn comes."""
         for number, piece in enumerate(pieces):
-            seconds = max(until - time.monotonic(), 0.0) * min(1.0, self.slots / (len(pieces) - number))
+            seconds = max(until.remaining, 0.0) * min(1.0, self.slots / (len(pieces) - number))
             yield Task(piece.block, self.seed + seed + number, seconds, self.params)
 
     def _read(

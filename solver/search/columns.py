@@ -5,7 +5,6 @@ Where devices are shared it comes before the tiers, else as a phase of the tiers
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -18,6 +17,7 @@ from ..columns.quotas import spread_out
 from ..columns.search import ColumnSearch
 from ..columns.shared_devices import Evictable
 from ..columns.slots import Slots
+from ..deadline import Deadline
 from ..model.interrupts import run_interruptibly
 from ..model.round_model import new_solver
 from ..ordering.decoding import complete
@@ -48,7 +48,7 @@ def share_out(state: SearchState) -> bool:
     ):
         return False
     share = state.params.share_out_alone if too_large(state) else state.params.share_out_share
-    until = time.monotonic() + share * state.seconds_left
+    until = Deadline.after(share * state.seconds_left)
     search = (_beside_victims if state.problem.victims else _bounded)(state, until)
     if search is None or state.interrupted or not state.leaves_out():
         return False
@@ -64,14 +64,14 @@ def fill_types(run: TierRun) -> None:
     search = ColumnSearch.of(state.problem, state.params.columns, Evictable.STAY)
     if search is None or search.round.wants:
         return
-    until = run.share(state.params.fill_types_share)
+    until = run.until.fraction(state.params.fill_types_share)
     _tell(state, _bounds(state, search, until))
     if run.open():
         _plan(state, search, until)
         state.report_known(run.name)
 
 
-def _plan(state: SearchState, search: ColumnSearch, until: float) -> bool:
+def _plan(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
     """Offer a plan, and tell what its pricing bounds; return as `share_out` does."""
     better = (_assign if search.round.loose else _let_in)(state, search, until)
     if not state.problem.victims:
@@ -79,7 +79,7 @@ def _plan(state: SearchState, search: ColumnSearch, until: float) -> bool:
     return better
 
 
-def _bounded(state: SearchState, until: float) -> ColumnSearch | None:
+def _bounded(state: SearchState, until: Deadline) -> ColumnSearch | None:
     """Return a search of the round without its victims, whose bounds are told; None where there is none."""
     gone = Evictable.GONE if state.problem.victims else Evictable.STAY
     search = ColumnSearch.of(state.problem, state.params.columns, gone)
@@ -89,7 +89,7 @@ def _bounded(state: SearchState, until: float) -> ColumnSearch | None:
     return search
 
 
-def _beside_victims(state: SearchState, until: float) -> ColumnSearch | None:
+def _beside_victims(state: SearchState, until: Deadline) -> ColumnSearch | None:
     """Bound the round with all victims gone; return a search with all of them there, if it may do better."""
     if _bounded(state, until) is None or state.interrupted or not state.leaves_out():
         return None
@@ -97,7 +97,7 @@ def _beside_victims(state: SearchState, until: float) -> ColumnSearch | None:
     return search if search is not None and _promising(state, _bounds(state, search, until)) else None
 
 
-def _assign(state: SearchState, search: ColumnSearch, until: float) -> bool:
+def _assign(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
     """Offer a plan where only devices and room tie the pods; return whether there is one."""
     filled = _fill(state, search, until, 1.0)
     if filled:
@@ -105,7 +105,7 @@ def _assign(state: SearchState, search: ColumnSearch, until: float) -> bool:
     return bool(filled)
 
 
-def _let_in(state: SearchState, search: ColumnSearch, until: float) -> bool:
+def _let_in(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
     """Offer plans where constraints tie the pods, too; return whether one is better."""
     filled = _fill(state, search, until, state.params.filling_share)
     return bool(filled) and not state.interrupted and _bind(state, search, filled, until)
@@ -127,7 +127,7 @@ def _device_choices(problem: Problem, devices: DeviceProblem) -> int:
     return sum(int(there[cls.mask].sum()) for cls in problem.classes if devices.private.get(cls.pod))
 
 
-def _bounds(state: SearchState, search: ColumnSearch, until: float) -> dict[int, int]:
+def _bounds(state: SearchState, search: ColumnSearch, until: Deadline) -> dict[int, int]:
     """Bound how many pods of each priority are placed in the round of a search."""
     found, interrupted = run_interruptibly(lambda: search.bounds(_values(state), until), search.stop)
     state.interrupted |= interrupted
@@ -142,11 +142,11 @@ def _promising(state: SearchState, bounds: Mapping[int, int]) -> bool:
     return True
 
 
-def _fill(state: SearchState, search: ColumnSearch, until: float, share: float) -> list[Filled]:
+def _fill(state: SearchState, search: ColumnSearch, until: Deadline, share: float) -> list[Filled]:
     """Fill the nodes, in a share of the time that is left."""
     known = {level: state.bound(tiers.scheduled(level)) for level in search.levels}
     solver, options = partial(new_solver, state.options), state.options
-    end = time.monotonic() + share * (until - time.monotonic())
+    end = until.fraction(share)
     filled, interrupted = run_interruptibly(
         lambda: search.plan(known, solver, options.workers, options.seed, end), search.stop
     )
@@ -155,16 +155,16 @@ def _fill(state: SearchState, search: ColumnSearch, until: float, share: float) 
     return filled
 
 
-def _bind(state: SearchState, search: ColumnSearch, filled: Sequence[Filled], until: float) -> bool:
+def _bind(state: SearchState, search: ColumnSearch, filled: Sequence[Filled], until: Deadline) -> bool:
     """Offer plans with the pods that constraints let into filled nodes; return whether one is better."""
     before = state.incumbent.valuation.costs
     problem, weights = state.problem, search.weights
     assert weights is not None, "filled nodes are worth something"
     moves, allocations = bind_pods(problem, Slots(problem, search.round, filled), until)
     state.offer(*complete(problem, moves, allocations, until=state.deadline))
-    if state.leaves_out() and time.monotonic() < until:
+    if state.leaves_out() and not until.expired:
         slots = Slots(problem, search.round, filled)
-        end = time.monotonic() + state.params.quota_share * (until - time.monotonic())
+        end = until.fraction(state.params.quota_share)
         quotas = spread_out(problem, slots, weights, partial(new_solver, state.options), end)
         if quotas is not None:
             moves, allocations = bind_pods(problem, slots, until, quotas)

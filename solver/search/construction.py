@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.state.state import State
     from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
     from ..ordering.decoding import Completed
     from ..plans.outcome import Outcome
 
@@ -42,7 +43,7 @@ def admissible_part(problem: Problem, outcome: Outcome) -> Outcome | None:
     return None if any(True for _ in inadmissible(problem.cluster, found.moves)) else found
 
 
-def smallest_first(problem: Problem, until: float, scarcity: float = DEFAULT.scarcity) -> Completed:
+def smallest_first(problem: Problem, until: Deadline, scarcity: float = DEFAULT.scarcity) -> Completed:
     """Bind the smallest pods of each priority first, each where the least of the scarce resources is left.
 
     Size weights each resource by its scarcity. No pod is evicted.

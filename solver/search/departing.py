@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
+from ..deadline import Deadline
 from ..ordering.decoding import counted
 from .refilling import concerns, offer
 
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 def count_departures(run: TierRun) -> None:
     """Bound the tier by choices of who leaves each node."""
     state, params = run.state, run.params
-    share = params.relaxation_share * (run.until - time.monotonic())
-    until = time.monotonic() + min(params.departures_limit, share)
+    share = params.relaxation_share * run.until.remaining
+    until = Deadline.after(min(params.departures_limit, share))
     bound = state.departing.bound(run.name, state.held, state.value(run.name), until)
     if bound is not None:
         state.tell(run.name, bound)
@@ -29,7 +29,7 @@ def choose_departures(run: TierRun) -> None:
     if not concerns(run):
         return
     standing, _ = counted(state.problem, state.incumbent.best)
-    until = run.share(run.params.departures_share)
+    until = run.until.fraction(run.params.departures_share)
     tier = run.name, state.bound(run.name)
     found = state.departing.plan(tier, state.held, standing, until)
     if found is not None:

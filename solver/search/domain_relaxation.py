@@ -7,7 +7,6 @@ a cut of the model by domains, which then chooses again.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
@@ -21,6 +20,7 @@ from ...encoders.pod_groups import classes_of
 from ...framework.measures.group_rules import broken_groups
 from ...framework.rules.groups import groups
 from ...models import tiers
+from ..deadline import Deadline
 from ..model.cp_solver import cp_solver
 from ..model.interrupts import run_or_leave
 from ..model.round_model import RoundModel
@@ -81,7 +81,7 @@ class DomainRelaxation:
         whole = grouped == len(self.problem.classes)
         return self.params.whole_domain_share if whole else self.params.domain_share
 
-    def bounds(self, values: Mapping[str, int], until: float) -> dict[str, int]:
+    def bounds(self, values: Mapping[str, int], until: Deadline) -> dict[str, int]:
         """Bound the tiers `scheduled` from the highest priority down, the tiers above keeping their values.
 
         Stops at the first tier whose bound the plan does not attain: bounds below depend on its value.
@@ -111,7 +111,7 @@ class DomainRelaxation:
         return found
 
     def _bound(
-        self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, until: float
+        self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, until: Deadline
     ) -> int | None:
         """Bound what all models can place of a priority; None where there was no time for one of them."""
         bound = -1
@@ -124,7 +124,7 @@ class DomainRelaxation:
                 break
         return bound
 
-    def _best(self, master: DomainMaster, model: cp_model.CpModel, level: int, until: float) -> int | None:
+    def _best(self, master: DomainMaster, model: cp_model.CpModel, level: int, until: Deadline) -> int | None:
         terms = master.grouped.get(level)
         if terms is None:
             return 0
@@ -134,12 +134,12 @@ class DomainRelaxation:
             return -1
         return int(solver.value(terms.expression())) if status == cp_model.OPTIMAL else None
 
-    def plan(self, until: float) -> Assignment | None:
+    def plan(self, until: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
         best: Assignment | None = None
         for number, choices in enumerate(self._masters):
             share = 1.0 if number + 1 == len(self._masters) else self.params.alternative_share
-            found = self._plan(choices, time.monotonic() + share * (until - time.monotonic()))
+            found = self._plan(choices, until.fraction(share))
             if found is not None and (best is None or self._better(found, best)):
                 best = found
             if best is not None and len(best.placed) == len(self.problem.cluster.pending):
@@ -153,18 +153,18 @@ class DomainRelaxation:
 
         return placed(one) > placed(other)
 
-    def _plan(self, choices: _Choices, until: float) -> Assignment | None:
+    def _plan(self, choices: _Choices, until: Deadline) -> Assignment | None:
         placed: Assignment | None = None
         for _ in range(self.params.domain_rounds):
             chosen = self._choose(choices, until)
-            if chosen is None or time.monotonic() > until:
+            if chosen is None or until.expired:
                 return placed
             placed, complete = self._expand(choices, chosen, until)
             if complete:
                 return placed
         return placed
 
-    def _choose(self, choices: _Choices, until: float) -> list[tuple[int, int]] | None:
+    def _choose(self, choices: _Choices, until: Deadline) -> list[tuple[int, int]] | None:
         """Solve a model by domains tier by tier; return the (group, domain) pairs chosen."""
         master, model = choices.master, choices.model()
         solver = self._solver(model, until)
@@ -180,7 +180,7 @@ class DomainRelaxation:
         return master.chosen(solver)
 
     def _expand(
-        self, choices: _Choices, chosen: list[tuple[int, int]], until: float
+        self, choices: _Choices, chosen: list[tuple[int, int]], until: Deadline
     ) -> tuple[Assignment, bool]:
         """Place what was chosen, each set of domains that share nodes by itself; also whether all of it fits.
 
@@ -195,7 +195,7 @@ class DomainRelaxation:
             model = RoundModel(part, self.options)
             self._start_all(model, pairs)
             names = [tiers.scheduled(level) for level in part.levels]
-            left = max(self.params.min_domain_limit, until - time.monotonic())
+            left = max(self.params.min_domain_limit, until.remaining)
             result = model.search(names, min(self.params.domain_limit, left), lambda value, bound: None)
             if result.interrupted:
                 raise KeyboardInterrupt
@@ -240,28 +240,28 @@ class DomainRelaxation:
         )
 
     def _search(
-        self, model: cp_model.CpModel, until: float
+        self, model: cp_model.CpModel, until: Deadline
     ) -> tuple[cp_model.CpSolverStatus, cp_model.CpSolver]:
         """Solve a model by domains, anew with another seed whenever a try takes twice as long as the last."""
         size = max(1.0, len(model.proto.variables) / self.params.large_domain_model)
         seconds, seed = size * self.params.first_domain_try, self.options.seed
         best: tuple[cp_model.CpSolverStatus, cp_model.CpSolver] | None = None
         while True:
-            solver = self._solver(model, min(until, time.monotonic() + seconds))
+            solver = self._solver(model, min(until, Deadline.after(seconds)))
             solver.parameters.random_seed = seed
             status = run_or_leave(partial(solver.solve, model), solver.stop_search)
             if status in (cp_model.OPTIMAL, cp_model.INFEASIBLE):
                 return status, solver
             if best is None or _placing(status, solver) > _placing(*best):
                 best = status, solver
-            if time.monotonic() > until:
+            if until.expired:
                 return best
             seconds, seed = 2 * seconds, seed + 1
 
-    def _solver(self, model: cp_model.CpModel, until: float) -> cp_model.CpSolver:
+    def _solver(self, model: cp_model.CpModel, until: Deadline) -> cp_model.CpSolver:
         solver = cp_solver(seed=self.options.seed)
         parameters = solver.parameters
-        parameters.max_time_in_seconds = max(self.params.min_domain_limit, until - time.monotonic())
+        parameters.max_time_in_seconds = max(self.params.min_domain_limit, until.remaining)
         parameters.num_workers = self.options.workers
         if self.options.workers > 1:
             parameters.num_workers = max(self.options.workers, self.params.domain_workers)

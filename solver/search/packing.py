@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 from ...models import tiers
@@ -12,6 +11,7 @@ from .refilling import offer
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ..deadline import Deadline
     from .tier_run import TierRun
 
 
@@ -19,7 +19,7 @@ def pack_once(run: TierRun) -> None:
     """Try once, with little effort, to pack a tier of placed pods to its bound and those below to theirs."""
     names = _names(run)
     if names and run.state.filling.worthwhile:
-        until = run.share(run.params.packing_share)
+        until = run.until.fraction(run.params.packing_share)
         _try(run, run.state.bound(run.name), names[1:], run.params.packing.efforts[0], until)
 
 
@@ -29,20 +29,20 @@ def pack(run: TierRun) -> None:
     names = _names(run)
     if not names or not state.filling.worthwhile:
         return
-    until = run.share(params.packing_share)
+    until = run.until.fraction(params.packing_share)
     for effort in params.packing.efforts:
         for target in _targets(state.value(run.name), state.bound(run.name)):
             for below in (names[1:], []) if names[1:] else ([],):
                 if state.value(run.name) >= target:
                     break
-                if time.monotonic() >= until or not run.open():
+                if until.expired or not run.open():
                     return
                 # little effort is enough once
                 _try(run, target, below, effort, until, again=effort > params.packing.efforts[0])
 
 
 def _try(
-    run: TierRun, target: int, below: Sequence[str], effort: int, until: float, *, again: bool = False
+    run: TierRun, target: int, below: Sequence[str], effort: int, until: Deadline, *, again: bool = False
 ) -> None:
     """Offer the plan that packing finds, if any; what was tried already is tried anew only if wanted."""
     held, filling = [*run.state.held, (run.name, target)], run.state.filling
@@ -58,11 +58,11 @@ def count_nodes(run: TierRun) -> None:
     state, name, params = run.state, run.name, run.params
     if not _names(run) or not state.filling.countable:
         return
-    until, told = run.share(params.node_count_share), True
-    if not state.filling.node_count.lists(name, until - time.monotonic()):
+    until, told = run.until.fraction(params.node_count_share), True
+    if not state.filling.node_count.lists(name, until.remaining):
         return
     for target in range(state.bound(name), state.value(name), -1):
-        if time.monotonic() >= until or not run.open() or state.value(name) >= target:
+        if until.expired or not run.open() or state.value(name) >= target:
             return
         answer = state.filling.node_count.decide(state.held, name, target, until)
         if answer.verdict is Verdict.ATTAINED:

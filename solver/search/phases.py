@@ -9,10 +9,10 @@ closed, so each phase may assume that the tier is open. docs/model.md describes 
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from ..deadline import Deadline
 from .columns import fill_types
 from .departing import choose_departures, count_departures
 from .improvement import improve
@@ -33,13 +33,13 @@ Phase: TypeAlias = Callable[[TierRun], None]
 
 def search_quickly(run: TierRun) -> None:
     """Search the whole model by one worker: what it proves is the same plan every time."""
-    _search_whole(run, run.share(run.params.quick_share), workers=1)
+    _search_whole(run, run.until.fraction(run.params.quick_share), workers=1)
 
 
 def add_up(run: TierRun) -> None:
     """Bound the tier by rows summed over the nodes."""
     state = run.state
-    seconds = min(run.params.sums_limit, run.params.relaxation_share * (run.until - time.monotonic()))
+    seconds = min(run.params.sums_limit, run.params.relaxation_share * run.until.remaining)
     bound = state.sum_bounds.of(run.name, state.held, seconds)
     state.interrupted |= state.sum_bounds.interrupted
     if bound is not None:
@@ -51,7 +51,7 @@ def relax(run: TierRun) -> None:
     state, params = run.state, run.params
     bounding, model = state.bounding, state.model
     _ = model.rows  # read first: what is left of the time counts from there
-    share = params.relaxation_share * (run.until - time.monotonic())
+    share = params.relaxation_share * run.until.remaining
     seconds = min(share, state.seconds_left - params.relaxation_reserve * model.reading_seconds)
     if seconds <= 0:
         return
@@ -66,7 +66,7 @@ def attain(run: TierRun) -> None:
     state, name = run.state, run.name
     if state.bounding.interrupted:
         return
-    until = run.share(run.params.attainment_share)
+    until = run.until.fraction(run.params.attainment_share)
     bound, solution = state.bounding.by_enumeration(name, state.value(name), state.bound(name), until)
     state.tell(name, bound)
     if solution is not None:
@@ -77,8 +77,8 @@ def attain(run: TierRun) -> None:
 
 def improve_briefly(run: TierRun) -> None:
     """Improve the best plan by large-neighbourhood search until it stalls."""
-    least = time.monotonic() + run.params.first_lns_seconds
-    until = min(run.until, max(run.share(run.params.first_lns_share), least))
+    least = Deadline.after(run.params.first_lns_seconds)
+    until = min(run.until, max(run.until.fraction(run.params.first_lns_share), least))
     if _has_neighbourhoods(run):
         improve(run, until, run.state.lns.stall_limit)
 
@@ -90,7 +90,7 @@ def sharpen(run: TierRun) -> None:
     state.hint([name])
     attain(run)
     if not state.closed(name) and not bounding.interrupted:
-        bound, solution = bounding.by_columns(name, run.share(run.params.column_share))
+        bound, solution = bounding.by_columns(name, run.until.fraction(run.params.column_share))
         if bound is not None:
             state.tell(name, bound)
         if solution is not None:
@@ -106,7 +106,7 @@ def sharpen(run: TierRun) -> None:
 def improve_small(run: TierRun) -> None:
     """Improve the best plan of a small model by large-neighbourhood search, for most of the time left."""
     if _has_neighbourhoods(run):
-        improve(run, run.share(run.params.small_lns_share))
+        improve(run, run.until.fraction(run.params.small_lns_share))
 
 
 def search_to_the_end(run: TierRun) -> None:
@@ -118,7 +118,7 @@ def search_to_the_end(run: TierRun) -> None:
 def search_for_a_share(run: TierRun) -> None:
     """Search a large model as a whole for a share of the time left, a huge one not at all."""
     if run.state.model.variables <= run.params.huge_model:
-        _search_whole(run, run.share(run.params.large_whole_share))
+        _search_whole(run, run.until.fraction(run.params.large_whole_share))
 
 
 def improve_to_the_end(run: TierRun) -> None:
@@ -170,11 +170,11 @@ def _has_neighbourhoods(run: TierRun) -> bool:
     return run.large or len(run.state.model.variable_index.nodes) > run.params.few_nodes
 
 
-def _search_whole(run: TierRun, until: float, workers: int = 0) -> None:
+def _search_whole(run: TierRun, until: Deadline, workers: int = 0) -> None:
     """Search the whole model, excluding solutions without an order."""
     state = run.state
-    while time.monotonic() < until and not state.interrupted and not state.moved():
-        result = _search(run, until - time.monotonic(), workers)
+    while not until.expired and not state.interrupted and not state.moved():
+        result = _search(run, until.remaining, workers)
         state.interrupted |= result.interrupted
         if result.infeasible:
             raise state.incumbent.contradiction("the model has no solution although a plan is known")

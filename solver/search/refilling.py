@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ...framework.rules.belonging import victim_priorities
 from ...models import tiers
+from ..deadline import monotonic
 from ..model.round_model import new_solver
 from ..ordering.decoding import counted
 from ..refill.blueprint import blueprint
@@ -25,10 +25,10 @@ def refill(run: TierRun) -> None:
     state, params = run.state, run.params.refill
     if not concerns(run) or not state.refilling.worthwhile:
         return
-    share, slack, attempt, again = run.share(run.params.refill_share), params.first_slack, 0, 0
+    share, slack, attempt, again = run.until.fraction(run.params.refill_share), params.first_slack, 0, 0
     while attempt < params.attempts and run.open():
-        until = min(share, run.until - state.finishing)
-        if time.monotonic() >= until:
+        until = min(share, run.until.reserving(state.finishing))
+        if until.expired:
             return
         plan = _draw(run, slack)
         if plan is None:
@@ -36,12 +36,12 @@ def refill(run: TierRun) -> None:
                 return
             slack, again = int(slack * params.slack_shrinkage), 0
             continue
-        end = time.monotonic() + params.attempt_share * (until - time.monotonic())
+        end = until.fraction(params.attempt_share)
         found = state.refilling.carry_out(plan, params.attempts * attempt, end, again=again > 0)
         attempt += 1
         if found is not None:
             offer(run, found)
-            state.finishing = time.monotonic() - found.searched
+            state.finishing = monotonic() - found.searched
         if found is not None and not found.left:
             slack, again = int(slack * params.slack_shrinkage), 0
         elif again < params.retries:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cached_property, partial
@@ -12,7 +11,7 @@ from ...models import tiers
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..bounds.trivial import trivial_bound
-from ..deadline import until
+from ..deadline import Deadline, monotonic
 from ..departures.search import Departing
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, RoundModel, new_solver
@@ -61,7 +60,7 @@ class SearchState:
 
     Attributes
     ----------
-    start, deadline : float
+    start, deadline : float, Deadline
         Begin and end of the search, on the monotonic clock.
     incumbent : Incumbent
         The best plan and the bounds.
@@ -96,7 +95,7 @@ class SearchState:
     finishing: float = 0.0
     filled: bool = False
     held: list[tuple[str, int]] = field(default_factory=list)
-    deadline: float = field(init=False)
+    deadline: Deadline = field(init=False)
     decisions: int = field(init=False)
     incumbent: Incumbent = field(init=False)
     sequencer: Sequencer = field(init=False)
@@ -105,8 +104,8 @@ class SearchState:
     _lns: LargeNeighbourhoodSearch | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
-        self.deadline = self.start + self.options.time_limit
-        self.watch = until(self.deadline, self.watch)
+        self.deadline = Deadline(self.start + self.options.time_limit)
+        self.watch = self.deadline.enforcing(self.watch)
         self.decisions = decisions(self.problem)
         self.sequencer = Sequencer(self.problem)
         cluster, nothing = self.problem.cluster, Outcome()
@@ -179,11 +178,11 @@ class SearchState:
     @property
     def seconds_left(self) -> float:
         """Seconds until the deadline."""
-        return self.deadline - time.monotonic()
+        return self.deadline.remaining
 
     def end(self) -> None:
         """Begin nothing more."""
-        self.deadline = min(self.deadline, time.monotonic())
+        self.deadline = min(self.deadline, Deadline.after(0))
 
     def value(self, name: str) -> int:
         """Return the best plan's value of a tier."""
@@ -300,11 +299,13 @@ class SearchState:
         if completion is Completion.REFUSED and not self.moved():
             raise self.incumbent.contradiction("the model refuses a plan that passes every filter")
 
-    def follow(self, counts: Mapping[tuple[int, int], int], leaving: Mapping[int, int], until: float) -> None:
+    def follow(
+        self, counts: Mapping[tuple[int, int], int], leaving: Mapping[int, int], until: Deadline
+    ) -> None:
         """Put newcomers and leavers in an order without the model, and offer what is admissible of them."""
         self.put_in_order(assign(self.problem, Solution(counts, leaving, {})), until)
 
-    def put_in_order(self, assignment: Assignment, until: float) -> None:
+    def put_in_order(self, assignment: Assignment, until: Deadline) -> None:
         """Put an assignment in an order, and offer what is admissible of it."""
         found = ordered(self.problem, self.sequencer, assignment, until)
         if not any(True for _ in inadmissible(self.problem.cluster, found.outcome.moves)):
@@ -333,7 +334,7 @@ class SearchState:
         """Report the progress of a tier to the caller."""
         if self.progress is not None:
             sense = next(t.sense for t in self.incumbent.valuation.tiers if t.name == tier)
-            self.progress(Progress(tier, sense, incumbent, bound, time.monotonic() - self.start))
+            self.progress(Progress(tier, sense, incumbent, bound, monotonic() - self.start))
 
     def report_known(self, tier: str) -> None:
         """Report the best plan's value of a tier, and its bound, to the caller."""

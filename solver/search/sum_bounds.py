@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 from ...models.tiers import PREFERENCES
@@ -14,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...encoders.problem import Problem
+    from ..deadline import Deadline
     from ..options import SolveOptions
     from .incumbent import Incumbent
 
@@ -51,13 +51,11 @@ class SumBounds:
         self.interrupted |= interrupted
         return bound
 
-    def of_open(self, incumbent: Incumbent, until: float, limit: float) -> None:
+    def of_open(self, incumbent: Incumbent, until: Deadline, limit: float) -> None:
         """Bound the tiers that are open, each given the best plan's values above, and record that.
 
         Parameters
         ----------
-        until : float
-            On the monotonic clock.
         limit : float
             Seconds for each tier.
         """
@@ -65,7 +63,7 @@ class SumBounds:
         for k, tier in enumerate(incumbent.valuation.tiers):
             if tier.name in PREFERENCES:  # sums say nothing of them
                 return
-            seconds = min(limit, until - time.monotonic())
+            seconds = min(limit, until.remaining)
             if incumbent.bound(tier.name) != tier.value and seconds > 0:
                 bound = self.of(tier.name, held, seconds)
                 if bound is not None:

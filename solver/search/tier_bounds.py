@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -17,6 +16,7 @@ from ..patterns.recombination import Recombination
 from .params import DEFAULT
 
 if TYPE_CHECKING:
+    from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
     from ..model.sparse_rows import Rows
@@ -49,7 +49,7 @@ class Bounding:
         self.interrupted |= interrupted
         return None if bound is None else self._tier_bound(name, bound)
 
-    def by_columns(self, name: str, until: float) -> tuple[int | None, Solution | None]:
+    def by_columns(self, name: str, until: Deadline) -> tuple[int | None, Solution | None]:
         """Bound a tier by column generation, and look for a better solution than the model's `values`.
 
         Both are None where the nodes are of too many types, and without `values`, since patterns start from
@@ -68,8 +68,7 @@ class Bounding:
         columns = ColumnGeneration(
             rows, blocks, self._patterns, cost, model.new_solver, self._params.patterns
         )
-        begin = time.monotonic()
-        pricing = begin + self._params.pricing_share * (until - begin)
+        pricing = until.fraction(self._params.pricing_share)
         known = int(cost @ start)
         _, interrupted = run_interruptibly(
             lambda: columns.tighten(pricing, self._options.workers, known), columns.stop
@@ -78,12 +77,14 @@ class Bounding:
         bound = None if columns.bound is None else self._tier_bound(name, columns.bound)
         if interrupted or columns.bound is None or columns.bound >= known:
             return bound, None
-        solver = model.new_solver(until - time.monotonic())
+        solver = model.new_solver(until.remaining)
         found, interrupted = run_interruptibly(lambda: columns.best(start, solver), solver.stop_search)
         self.interrupted |= interrupted
         return bound, None if found is None else model.solution(found)
 
-    def by_enumeration(self, name: str, value: int, bound: int, until: float) -> tuple[int, Solution | None]:
+    def by_enumeration(
+        self, name: str, value: int, bound: int, until: Deadline
+    ) -> tuple[int, Solution | None]:
         """Lower a tier's bound as long as no solution attains it, or find one that does.
 
         Parameters

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ..deadline import Deadline
 from ..model.round_model import together
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ class TierRun:
         The tiers searched together; the first one is bounded.
     names : sequence of str
         All tiers down to the last of the group.
-    until : float
+    until : Deadline
         End of the run, on the monotonic clock.
     large : bool
         Whether the model counts as large.
@@ -36,7 +36,7 @@ class TierRun:
     state: SearchState
     group: Sequence[str]
     names: Sequence[str]
-    until: float
+    until: Deadline
     large: bool
     settled: bool = False
 
@@ -71,17 +71,12 @@ class TierRun:
 
     def open(self) -> bool:
         """Whether there is time, and the first tier is not closed."""
-        return time.monotonic() < self.until and not self.done()
+        return not self.until.expired and not self.done()
 
     def done(self) -> bool:
         """Whether the first tier needs no other run, or there is no time for one."""
         state = self.state
         return state.interrupted or _seconds(state) <= 0 or state.closed(self.name) or state.moved()
-
-    def share(self, part: float) -> float:
-        """Return when a share of the run's remaining time is over."""
-        now = time.monotonic()
-        return now + part * (self.until - now)
 
 
 def _seconds(state: SearchState) -> float:
@@ -91,6 +86,6 @@ def _seconds(state: SearchState) -> float:
     return max(state.seconds_left - spare, 0.0)
 
 
-def _until(state: SearchState, *, last: bool) -> float:
+def _until(state: SearchState, *, last: bool) -> Deadline:
     """Return when a run ends: time is kept to put the last solution in order, and for open tiers below."""
-    return time.monotonic() + _seconds(state) * (1.0 if last else state.params.tier_share)
+    return Deadline.after(_seconds(state) * (1.0 if last else state.params.tier_share))

@@ -15,13 +15,12 @@ Source: docs/model.md, "How a tier is searched".
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
-from ..deadline import OutOfTime
+from ..deadline import Deadline, OutOfTime, monotonic
 from ..ordering.decoding import complete, ordered
 from ..record import Record
 from ..refill.search import SideBySide, one_by_one
@@ -52,7 +51,7 @@ class Search:
     problem: Problem
     options: SolveOptions
     progress: ProgressCallback | None = None
-    start: float = field(default_factory=time.monotonic)
+    start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
     watch: ProgressListener = unwatched
     slots: int = 1
@@ -181,7 +180,7 @@ class Search:
             return
         state.sum_bounds.prepare()
         moment = params.last_sums(self.options.time_limit)
-        end = time.monotonic() + (max(moment, state.seconds_left) if in_time else moment)
+        end = Deadline.after(max(moment, state.seconds_left) if in_time else moment)
         state.sum_bounds.of_open(state.incumbent, end, params.sums_limit)
         state.interrupted |= state.sum_bounds.interrupted
         if state.large and not state.interrupted:
@@ -196,12 +195,12 @@ class Search:
             state.incumbent.tell(name, bound, self.valuation.costs[: len(held)])
         return bound
 
-    def _count_departures(self, until: float) -> None:
+    def _count_departures(self, until: Deadline) -> None:
         """Bound the open tiers by who leaves each node, each given the best plan's values above."""
         state, held = self.state, list[tuple[str, int]]()
         for name, value in self.valuation.by_name().items():
-            end = min(time.monotonic() + self.params.departures_limit, until)
-            if name not in PREFERENCES and not state.closed(name) and time.monotonic() < until:
+            end = min(Deadline.after(self.params.departures_limit), until)
+            if name not in PREFERENCES and not state.closed(name) and not until.expired:
                 bound = state.departing.bound(name, held, value, end)
                 if bound is not None:
                     state.incumbent.tell(name, bound, self.valuation.costs[: len(held)])
@@ -214,7 +213,7 @@ class Search:
 
     def _construct(self) -> None:
         """Bind in queue order, and the smallest pods first where pods are left out."""
-        until = time.monotonic() + self.params.construction_share * self.state.seconds_left
+        until = Deadline.after(self.params.construction_share * self.state.seconds_left)
         self.state.offer(*complete(self.problem, (), until=self.state.deadline))
         if self.state.leaves_out():
             self.state.offer(*smallest_first(self.problem, until, self.params.scarcity))
@@ -222,7 +221,7 @@ class Search:
     def _relax_to_domains(self) -> None:
         """Take the plan for pod groups that the relaxation to domains suggests, and its bounds."""
         state = self.state
-        until = time.monotonic() + self._domains.share * state.seconds_left
+        until = Deadline.after(self._domains.share * state.seconds_left)
         if state.seconds_left <= 0 or not state.leaves_out():
             return
         assignment = self._domains.plan(until)

@@ -1,6 +1,5 @@
 """Where the time of a round ends in the middle of a step: a plan, its bounds, and what it says it took."""
 
-import time
 from dataclasses import replace
 
 import pytest
@@ -13,7 +12,7 @@ from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import SolveOptions, solve, solve_both, solve_greedy_round, solve_round
-from kubestow.solver.deadline import OutOfTime, until
+from kubestow.solver.deadline import NEVER, Deadline, OutOfTime, monotonic, use_clock
 from kubestow.solver.decomposition import part_search, search, unsearched
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.search import tier_search
@@ -34,11 +33,24 @@ def out_of_time_in(phase):
     return watch
 
 
+def test_deadlines_follow_the_injected_clock():
+    now = [100.0]
+    with use_clock(lambda: now[0]):
+        deadline = Deadline.after(10)
+        now[0] = 102.0
+        assert (deadline.remaining, deadline.expired) == (8, False)
+        assert min(deadline, NEVER, deadline.fraction(0.25)) == deadline.reserving(6) == Deadline(104)
+        assert NEVER.fraction(0).expired
+        now[0] = 110.0
+        assert deadline.expired
+    assert monotonic() != now[0]
+
+
 def test_a_watch_ends_a_step_once_its_time_has_come():
     heard = []
-    until(float("inf"), lambda *told: heard.append(told))("classes", 1, 2)
+    NEVER.enforcing(lambda *told: heard.append(told))("classes", 1, 2)
     with pytest.raises(OutOfTime):
-        until(0.0, lambda *told: heard.append(told))("classes", 2, 2)
+        Deadline(0.0).enforcing(lambda *told: heard.append(told))("classes", 2, 2)
     assert heard == [("classes", 1, 2), ("classes", 2, 2)]
 
 
@@ -100,18 +112,19 @@ def pools(number):
 def test_a_round_whose_time_is_up_has_bounds_by_sums_and_a_plan(monkeypatch, admissible, number, bound, late):
     index = build_cluster(pools(number))
     greedy = replace(greedy_outcome(index)[0], admissible=admissible)
-    begin = time.monotonic()
-    options = replace(OPTIONS, time_limit=1000.0 if late else 1e-9)
+    now = [0.0 if late else 1001.0]
+    options = replace(OPTIONS, time_limit=1000.0)
 
     def slowly(*arguments):
         found = build_problem(*arguments)
-        monkeypatch.setattr(search.time, "monotonic", lambda: begin + 1001.0)
+        now[0] = 1001.0
         return found
 
     if late:
         build_problem = unsearched.build_problem
         monkeypatch.setattr(unsearched, "build_problem", slowly)
-    found = search.search_round(index, greedy, options, None, begin, least=0)
+    with use_clock(lambda: now[0]):
+        found = search.search_round(index, greedy, options, None, 0.0, least=0)
     assert len(found.best.placed) == len(greedy.placed) == 3 * number
     assert found.bounds[tiers.scheduled(0)] == bound
     assert not found.interrupted
@@ -133,7 +146,7 @@ def test_classes_that_take_too_long_are_given_up():
     index = build_cluster(pools(1))
     greedy = greedy_outcome(index)[0]
     found = search.search_round(
-        index, greedy, OPTIONS, None, time.monotonic(), watch=out_of_time_in("finding classes: classes")
+        index, greedy, OPTIONS, None, monotonic(), watch=out_of_time_in("finding classes: classes")
     )
     assert len(found.best.placed) == 3
     assert found.bounds[tiers.scheduled(0)] == (6, False)

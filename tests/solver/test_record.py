@@ -1,7 +1,5 @@
 """What a search knew when: every point is true of its moment, and the last one is what the plan says."""
 
-import time
-
 import pytest
 from support.apart import APART, WHOLE
 from support.builders import cluster, node, pod
@@ -11,6 +9,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Plan, Tier
 from kubestow.models.search_point import SearchPoint
 from kubestow.solver.api import solve
+from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.records import PartRecord, added_up
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -116,7 +115,7 @@ ROUND = cluster(*packed("r"), *packed("s"))
 def test_every_point_is_true_of_its_moment(least):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")
-    found = search_round(index, greedy, OPTIONS, None, time.monotonic(), least=least)
+    found = search_round(index, greedy, OPTIONS, None, monotonic(), least=least)
     tiers = found.valuation.tiers
     best = {t.name: t.value for t in tiers}
     known, vectors = {}, []

@@ -1,10 +1,9 @@
 """Rounds searched as a whole and by their parts."""
 
-import time
-
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Stats
+from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.plans.document import build_plan
@@ -23,7 +22,7 @@ def solved(snapshot, least, options=OPTIONS):
     """Search a round with parts of at least this weight, and replay the plan that was found."""
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster, options.prefer)
-    found = search_round(cluster, greedy, options, None, time.monotonic(), least=least)
+    found = search_round(cluster, greedy, options, None, monotonic(), least=least)
     plan = plan_of(cluster, found)
     replay(cluster, plan, options.prefer)
     return plan

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -15,6 +14,7 @@ from ....models.progress import unwatched
 from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
 from ....models.results.provision import BoughtNodes, PurchaseTier
 from ....models.results.rebalance import Unmovable
+from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
 from ...disruption.rebalance.document import rebalancing
@@ -72,10 +72,10 @@ def consolidate(
     ReplayFailure
         Where a plan does not pass its replay (a bug).
     """
-    start = time.monotonic()
+    start = monotonic()
     options = options or SolveOptions()
     ask = question(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
-    found = Search(ask, start + options.time_limit, begin, watch).run()
+    found = Search(ask, Deadline(start + options.time_limit), begin, watch).run()
     best = found.best
     at = best.at
     best = replace(best, best=in_batches(at.problem, best.best))
@@ -100,7 +100,7 @@ def consolidate(
         ),
         changes=_changes(ask, best, plan),
         interrupted=found.interrupted,
-        seconds=round(waited + time.monotonic() - start, 3),
+        seconds=round(waited + monotonic() - start, 3),
     )
 
 

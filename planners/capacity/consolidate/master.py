@@ -18,6 +18,7 @@ from ..provision.master import NODES, disentangled, purchase_rows
 
 if TYPE_CHECKING:
     from ....models.progress import ProgressListener
+    from ....solver.deadline import Deadline
     from ..provision.climb import Climbed
     from ..provision.trial import Counts
     from .round import Ask
@@ -49,7 +50,7 @@ class Master:
         """Exclude a purchase whose worth is known."""
         self._excluded.append(counts)
 
-    def search(self, until: float) -> tuple[Climbed, Counts | None]:
+    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
         names = [*(tiers.scheduled(level) for level in self._market.levels), tiers.PRICE, tiers.MOVES]

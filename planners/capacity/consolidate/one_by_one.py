@@ -9,12 +9,11 @@ Source: kubernetes-sigs/karpenter pkg/controllers/disruption/singlenodeconsolida
 
 from __future__ import annotations
 
-import math
-import time
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....solver.deadline import NEVER, Deadline
 from ....solver.plans.apply import apply_moves
 from ...disruption.rebalance.starts import candidates, emptied, first
 from ...disruption.rebalance.value import free_nodes
@@ -39,7 +38,7 @@ class OneByOne:
         What is done so far, by names.
     """
 
-    def __init__(self, ask: Ask, least: Counts, watch: ProgressListener, until: float) -> None:
+    def __init__(self, ask: Ask, least: Counts, watch: ProgressListener, until: Deadline) -> None:
         self._ask, self._watch, self._until = ask, watch, until
         self.at = BoughtRound(ask, self._ordered(least), watch)
         self.moves: list[Named] = self.at.named(self.at.greedy())
@@ -48,7 +47,7 @@ class OneByOne:
         """Go over the nodes once."""
         names = self.at.round.cluster.node_names
         for name in [names[node] for node, _ in candidates(self.at.problem)]:
-            if time.monotonic() > self._until:
+            if self._until.expired:
                 return
             if name not in {target for _, _, target in self.moves}:
                 self._consider(name)
@@ -59,7 +58,7 @@ class OneByOne:
         if not market.waiting or not market.catalogue.offers:
             return least
         estimator = Estimator(market, sample(market), least, None)
-        ordered = estimator.order("price", math.inf if estimator.small else self._until)
+        ordered = estimator.order("price", NEVER if estimator.small else self._until)
         return least if ordered is None else ordered
 
     def _consider(self, name: str) -> None:
@@ -70,7 +69,7 @@ class OneByOne:
         price = self._ask.price_of(name)
         for k in sorted(range(len(counts)), key=lambda k: (market.catalogue.offers[k].price, k)):
             more = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
-            if market.catalogue.offers[k].price >= price or time.monotonic() > self._until:
+            if market.catalogue.offers[k].price >= price or self._until.expired:
                 return
             if market.catalogue.allows(more) and self._without(
                 BoughtRound(self._ask, more, self._watch), name

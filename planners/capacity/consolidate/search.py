@@ -6,12 +6,12 @@ every step passes. So the best so far is never behind doing nothing, nor behind 
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.errors import is_interrupt
+from ....solver.deadline import Deadline
 from ....solver.plans.objective import TierValue
 from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.starts import one_at_a_time, tightest
@@ -89,13 +89,13 @@ class Search:
 
     Parameters
     ----------
-    until : float
-        When to stop, on the monotonic clock.
     begin : callable
         Hears in words what is done next.
     """
 
-    def __init__(self, ask: Ask, until: float, begin: Callable[[str], None], watch: ProgressListener) -> None:
+    def __init__(
+        self, ask: Ask, until: Deadline, begin: Callable[[str], None], watch: ProgressListener
+    ) -> None:
         self._ask, self._until, self._begin, self._watch = ask, until, begin, watch
         self._tried: dict[Counts, Tried] = {}
         self._floor: int | None = None
@@ -104,7 +104,7 @@ class Search:
         """Search until the best is proven, or time is up."""
         least = least_of(self._ask.market, None)
         self._begin("one node at a time")
-        rule = OneByOne(self._ask, least, self._watch, time.monotonic() + _SHARE_OF_HEURISTIC * self._left())
+        rule = OneByOne(self._ask, least, self._watch, self._until.fraction(_SHARE_OF_HEURISTIC))
         rule.run()
         moves = rule.at.numbered(rule.moves)
         heuristic = self._plain(rule.at, moves)
@@ -120,9 +120,6 @@ class Search:
             found.interrupted = True
         return found
 
-    def _left(self) -> float:
-        return self._until - time.monotonic()
-
     def _plain(self, at: BoughtRound, moves: Sequence[Move]) -> Tried:
         """Return a plan as it is."""
         search = self._search_of(at, 0.0)
@@ -137,9 +134,9 @@ class Search:
         """Search the best moves after a purchase, from a plan that is known; each purchase once."""
         if at.counts not in self._tried:
             self._begin(f"moves with {sum(at.counts)} new nodes")
-            seconds = max(_SHARE_OF_TRIAL * self._left(), 0.0)
+            seconds = max(_SHARE_OF_TRIAL * self._until.remaining, 0.0)
             search = self._search_of(at, seconds)
-            until = time.monotonic() + _SHARE_OF_RULES * seconds
+            until = Deadline.after(_SHARE_OF_RULES * seconds)
             greedy = at.greedy()
             starts = [known, greedy, one_at_a_time(at.problem, tightest, until, greedy)]
             search.run(at.outcome(moves) for moves in starts)
@@ -203,10 +200,10 @@ class Search:
 
     def _by_sums(self, found: Found, most: Counts) -> int | None:
         """Return a bound of the price where all pods that wait are placed."""
-        if not self._full(found) or self._left() <= 0:
+        if not self._full(found) or self._until.expired:
             return None
         self._begin("a bound by sums")
-        return least_price(self._ask, most, _SHARE_OF_SUMS * self._left(), self._watch)
+        return least_price(self._ask, most, _SHARE_OF_SUMS * self._until.remaining, self._watch)
 
     def _full(self, found: Found) -> bool:
         """Whether all pods that wait are placed."""

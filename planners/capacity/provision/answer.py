@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 from ....models import tiers
 from ....models.inputs.purchases import MILLION
 from ....models.progress import unwatched
 from ....models.results.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
+from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from .master import PRICE
 from .search import search
@@ -63,10 +63,10 @@ def provision(
     KubestowError
         Where a round needs what is not supported, or the groups' least numbers cannot be bought.
     """
-    start = time.monotonic()
+    start = monotonic()
     options = options or SolveOptions()
     market = Market(snapshot, catalogue, options, change, progress, watch)
-    found = search(market, max_price, start + options.time_limit, begin)
+    found = search(market, max_price, Deadline(start + options.time_limit), begin)
     best = found.best
     heuristics = tuple(
         Heuristic(expander=name, purchase=_purchase(market, trial, trial.greedy, trial.placed_by_greedy))
@@ -93,7 +93,7 @@ def provision(
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
         interrupted=found.interrupted,
-        seconds=round(waited + time.monotonic() - start, 3),
+        seconds=round(waited + monotonic() - start, 3),
     )
 
 

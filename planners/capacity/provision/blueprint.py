@@ -10,7 +10,6 @@ left over is for; whether it suffices is tried out, so nothing here is a bound.
 from __future__ import annotations
 
 import math
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -28,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ....encoders.topology_spread import SpreadGroup
+    from ....solver.deadline import Deadline
     from .cells import Division
     from .node_choice import Variables
     from .trial import Counts, Market
@@ -61,7 +61,7 @@ class Blueprint:
         self._classes, self._cells = division.problem.classes, division.cells
         self._nodes = NodeChoice(division, market, most, budget)
 
-    def propose(self, placed: Counts, spare: int, until: float) -> Draft | None:
+    def propose(self, placed: Counts, spare: int, until: Deadline) -> Draft | None:
         """Return a cheap purchase for at least so many pods of each level, or None.
 
         Parameters
@@ -78,7 +78,7 @@ class Blueprint:
 
     # -- the steps ------------------------------------------------------------
 
-    def _relaxed(self, placed: Counts, spare: int, until: float) -> dict[tuple[int, int], float] | None:
+    def _relaxed(self, placed: Counts, spare: int, until: Deadline) -> dict[tuple[int, int], float] | None:
         """Return how many pods go where in the linear relaxation."""
         model = cp_model.CpModel()
         on = self._pods(model, {})
@@ -96,11 +96,11 @@ class Blueprint:
         rows = rows_of(model, 0, 0)
         cost = np.zeros(len(rows.low), dtype=np.int64)
         cost[[variable.index for variable in price.variables]] = price.coefficients
-        values = point(rows, cost, until - time.monotonic())
+        values = point(rows, cost, until.remaining)
         return None if values is None else {key: values[v.index] for key, v in on.items()}
 
     def _rounded(
-        self, relaxed: Mapping[tuple[int, int], float], placed: Counts, until: float
+        self, relaxed: Mapping[tuple[int, int], float], placed: Counts, until: Deadline
     ) -> dict[tuple[int, int], int] | None:
         """Return whole pods near the relaxation."""
         model = cp_model.CpModel()

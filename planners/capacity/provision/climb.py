@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-import time
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ortools.sat.python import cp_model
 
+from ....solver.deadline import Deadline, monotonic
 from ....solver.model.interrupts import run_interruptibly
 from ....solver.model.round_model import new_solver
 
@@ -61,10 +61,10 @@ def _solved(
     model: cp_model.CpModel, options: SolveOptions, seconds: float, gap: float, work: float
 ) -> tuple[cp_model.CpSolver, cp_model.CpSolverStatus, bool]:
     """Solve a model, by one worker first; with limited work by that one alone."""
-    start = time.monotonic()
+    start = monotonic()
     steps = [(1, _ALONE * seconds), (options.workers, seconds)] if work == math.inf else [(1, seconds)]
     for workers, limit in steps:
-        left = limit - (time.monotonic() - start)
+        left = limit - (monotonic() - start)
         solver = new_solver(replace(options, workers=workers), left)
         if work < math.inf:
             solver.parameters.max_deterministic_time = work
@@ -79,7 +79,7 @@ def climb(
     model: cp_model.CpModel,
     goals: Sequence[Goal],
     options: SolveOptions,
-    until: float,
+    until: Deadline,
     *,
     hint: Sequence[int] = (),
     gap: float = 0.0,
@@ -89,8 +89,6 @@ def climb(
 
     Parameters
     ----------
-    until : float
-        When to stop, on the monotonic clock.
     hint : sequence of int
         Values of the first variables to start from.
     gap : float
@@ -100,7 +98,7 @@ def climb(
     """
     found = Climbed()
     for goal in goals:
-        left = until - time.monotonic()
+        left = until.remaining
         if left <= 0:
             return found
         expression = goal.terms.expression()

@@ -15,7 +15,6 @@ estimator/decreasing_pod_orderer.go, expander/{price,waste}.
 
 from __future__ import annotations
 
-import time
 from functools import cached_property
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Final, Literal
@@ -34,6 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....framework.index.cluster import Cluster
+    from ....solver.deadline import Deadline
     from .order import Placed
     from .sample import Sample
     from .trial import Counts, Market
@@ -72,13 +72,13 @@ class Filters:
         counts: Counts,
         placed: Placed,
         pods: Sequence[str],
-        until: float,
+        until: Deadline,
     ) -> Option | None:
         """Fill new nodes of an offer as long as each takes a pod."""
         there, wanted = counts[offer], {*pods}
         taken: dict[str, str] = {}
         found: Option | None = None
-        while len(taken) < len(pods) and time.monotonic() <= until:
+        while len(taken) < len(pods) and not until.expired:
             more = self._limits.allowed(offer, counts, there + batch)
             if more <= there:
                 break
@@ -140,13 +140,13 @@ class Estimator:
         plain = is_plain(self._sample)
         return Tally(self._market, self._sample, self._limits) if plain else None
 
-    def order(self, expander: Expander, until: float) -> Counts | None:
+    def order(self, expander: Expander, until: Deadline) -> Counts | None:
         """Return all that is ordered until no offer helps; None where that was not found out in time."""
         counts = self._least
         placed: Placed = {}
         engine = self._tally or Filters(self._market, self._limits)
         while True:
-            if time.monotonic() > until:
+            if until.expired:
                 return None
             placed, pods = engine.settle(counts, placed)
             if not pods:
@@ -157,7 +157,7 @@ class Estimator:
                 rest = [(k, 1) for k in range(len(self._market.catalogue.offers))]
                 options, every = self._options(engine, rest, counts, placed, pods, until), True
             if not options:
-                return counts if every and time.monotonic() <= until else None
+                return counts if every and not until.expired else None
             chosen = min(options, key=lambda option: self._rank(option, expander))
             counts, placed = chosen.counts, {**placed, **chosen.pods}
 
@@ -168,7 +168,7 @@ class Estimator:
         counts: Counts,
         placed: Placed,
         pods: Sequence[str],
-        until: float,
+        until: Deadline,
     ) -> list[Option]:
         """Try offers; with filters and many pods only until one helps."""
         options: list[Option] = []

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 from .blueprint import Blueprint
@@ -13,6 +12,7 @@ from .packing import Packer
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ....solver.deadline import Deadline
     from ....solver.plans.outcome import Outcome
     from .sample import Sample
     from .trial import Counts, Market, Trial
@@ -32,7 +32,7 @@ def draft_purchases(
     budget: int | None,
     best: Callable[[], Trial],
     offer: Callable[[Counts, Outcome], bool],
-    until: float,
+    until: Deadline,
 ) -> None:
     """Try purchases with ever less room left over, as long as one is better than the last.
 
@@ -53,18 +53,14 @@ def draft_purchases(
     packer = Packer(market, division, most, budget)
     fails, works, spare = 0, PARTS, _FIRST_SPARE
 
-    def within(share: float) -> float:
-        now = time.monotonic()
-        return now + share * (until - now)
-
-    while fails + 1 < works and time.monotonic() < until:
-        draft = blueprint.propose(target, spare, within(_SHARE_OF_DRAFT))
+    while fails + 1 < works and not until.expired:
+        draft = blueprint.propose(target, spare, until.fraction(_SHARE_OF_DRAFT))
         now = best()
         worse = draft is not None and market.catalogue.price(draft.counts) >= now.price
         if draft is None or (worse and now.placed >= target):
             works = spare
         else:
-            found = packer.pack(draft, within(_SHARE_OF_PACKING))
+            found = packer.pack(draft, until.fraction(_SHARE_OF_PACKING))
             enough = len(found.outcome.placed) >= sum(target)
             if enough and offer(found.counts, found.outcome):
                 works = spare

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.inputs.purchases import Catalogue
     from ....models.kubernetes.pod import Pod
+    from ....solver.deadline import Deadline
     from .climb import Climbed
     from .trial import Bought, Counts, Market
 
@@ -76,7 +77,7 @@ class Master:
         """Exclude a purchase whose worth is known."""
         self._excluded.append(counts)
 
-    def search(self, until: float) -> tuple[Climbed, Counts | None]:
+    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
         levels = [

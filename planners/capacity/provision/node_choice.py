@@ -7,7 +7,6 @@ for pods that use it. That a pod stands on one node is what the room left over i
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
@@ -16,6 +15,7 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....solver.deadline import Deadline
 from .climb import climb
 from .master import PRICE
 
@@ -69,7 +69,7 @@ class NodeChoice:
         self._most, self._budget = most, budget
         self._asked = division.asked
 
-    def cheapest(self, pods: Mapping[tuple[int, int], int], spare: int, until: float) -> Counts | None:
+    def cheapest(self, pods: Mapping[tuple[int, int], int], spare: int, until: Deadline) -> Counts | None:
         """Return the cheapest nodes with room for the pods of each cell, or None.
 
         Parameters
@@ -85,8 +85,8 @@ class NodeChoice:
         tied = self._budget is not None or any(item.least or item.most is not None for item in limits)
         everywhere = range(len(self._division.cells))
         for done, some in enumerate([everywhere] if tied else [[k] for k in cells]):
-            left = until - time.monotonic()
-            end = time.monotonic() + (left if tied else left / (len(cells) - done))
+            left = until.remaining
+            end = Deadline.after(left if tied else left / (len(cells) - done))
             found = self._in_cells(some, pods, spare, end)
             if found is None:
                 return None
@@ -95,7 +95,7 @@ class NodeChoice:
         return tuple(counts)
 
     def _in_cells(
-        self, cells: Iterable[int], pods: Mapping[tuple[int, int], int], spare: int, until: float
+        self, cells: Iterable[int], pods: Mapping[tuple[int, int], int], spare: int, until: Deadline
     ) -> dict[int, int] | None:
         model = cp_model.CpModel()
         bought = self.bought(model, cells)

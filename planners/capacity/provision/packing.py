@@ -8,7 +8,6 @@ filter, and is only a plan to begin with.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING
@@ -17,6 +16,7 @@ import numpy as np
 
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
+from ....solver.deadline import Deadline
 from ....solver.ordering.assignment import Assignment
 from ....solver.ordering.decoding import complete, salvage
 from ....solver.ordering.sequencer import Sequencer
@@ -63,7 +63,7 @@ class Packer:
         self._free = np.maximum(free, 0)
         self._limits = np.array([np.where(cls.mask, cls.limit, 0) for cls in problem.classes], dtype=np.int64)
 
-    def pack(self, draft: Draft, until: float) -> Packed:
+    def pack(self, draft: Draft, until: Deadline) -> Packed:
         """Put the pods of a draft on its nodes, and on as few more as they need."""
         pods: dict[int, Ints] = {}
         for (c, k), n in draft.pods.items():
@@ -72,7 +72,7 @@ class Packer:
         cells: list[Bins] = []
         total = list(draft.counts)
         for done, (k, wanted) in enumerate(sorted(pods.items())):
-            end = time.monotonic() + (until - time.monotonic()) / (len(pods) - done)
+            end = Deadline.after(until.remaining / (len(pods) - done))
             bins = self._bins(k, draft.counts)
             self._fill(k, bins, wanted, end)
             resizing = self._resizing(k)
@@ -94,7 +94,7 @@ class Packer:
             np.zeros_like(limits),
         )
 
-    def _fill(self, k: int, bins: Bins, wanted: Ints, until: float) -> None:
+    def _fill(self, k: int, bins: Bins, wanted: Ints, until: Deadline) -> None:
         """Put as many pods as have room on nodes."""
         first, shape_of = self._shapes(k, wanted)
         asked = self._asked[first]
@@ -142,7 +142,7 @@ class Packer:
         free, limits = self._free[:, nodes], self._limits[:, nodes]
         return Resizing(self._market, offers, free, limits, self._asked, self._most, self._budget)
 
-    def _outcome(self, counts: Counts, cells: Iterable[Bins], until: float) -> Packed:
+    def _outcome(self, counts: Counts, cells: Iterable[Bins], until: Deadline) -> Packed:
         """Name pods and nodes, and put the pods in an order."""
         bought = self._market.bought(counts)
         problem = build_problem(build_cluster(bought.snapshot))

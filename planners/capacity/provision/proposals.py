@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ....solver.deadline import Deadline
     from ....solver.plans.objective import TierValue
     from .climb import Climbed
     from .trial import Counts
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 class Proposer(Protocol):
     """A model whose optimum bounds every purchase that is not excluded."""
 
-    def search(self, until: float) -> tuple[Climbed, Counts | None]:
+    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         ...
 
@@ -38,7 +38,7 @@ def exhaust(
     best: Callable[[], Sequence[TierValue]],
     offer: Callable[[Counts], bool],
     sharpened: Callable[[dict[str, int]], dict[str, int]],
-    until: float,
+    until: Deadline,
 ) -> None:
     """Try out what a model proposes until its optimum is no better than the best answer.
 
@@ -50,10 +50,8 @@ def exhaust(
         Tries a purchase out; tells whether its worth is proven.
     sharpened : callable
         Makes bounds of all purchases of those of the model, which hold for all but excluded ones.
-    until : float
-        When to stop, on the monotonic clock.
     """
-    while time.monotonic() < until and not found.interrupted:
+    while not until.expired and not found.interrupted:
         climbed, counts = master.search(until)
         found.interrupted |= climbed.interrupted
         if climbed.infeasible:  # the worth of all purchases is known

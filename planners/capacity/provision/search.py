@@ -6,14 +6,13 @@ purchases are tried like any other, so the answer is never behind them.
 
 from __future__ import annotations
 
-import math
-import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.errors import KubestowError, is_interrupt
 from ....models.inputs.purchases import money
+from ....solver.deadline import NEVER, Deadline
 from ....solver.plans.objective import TierValue
 from .estimate import EXPANDERS, Estimator
 from .large import draft_purchases
@@ -62,15 +61,13 @@ class Found:
     interrupted: bool = False
 
 
-def search(market: Market, budget: int | None, until: float, begin: Callable[[str], None]) -> Found:
+def search(market: Market, budget: int | None, until: Deadline, begin: Callable[[str], None]) -> Found:
     """Find the best purchase.
 
     Parameters
     ----------
     budget : int or None
         The most that it may cost, in millionths.
-    until : float
-        When to stop, on the monotonic clock.
     begin : callable
         Hears in words what is done next.
 
@@ -84,7 +81,7 @@ def search(market: Market, budget: int | None, until: float, begin: Callable[[st
 
 class _Search:
     def __init__(
-        self, market: Market, budget: int | None, until: float, begin: Callable[[str], None]
+        self, market: Market, budget: int | None, until: Deadline, begin: Callable[[str], None]
     ) -> None:
         self._market = market
         self._budget = budget
@@ -125,11 +122,8 @@ class _Search:
 
     # -- purchases ------------------------------------------------------------
 
-    def _left(self) -> float:
-        return self._until - time.monotonic()
-
     def _tried(self, counts: Counts, known: Outcome | None = None, share: float = _SHARE_OF_TRIAL) -> Trial:
-        return self._market.trial(counts, max(share * self._left(), 0.0), known)
+        return self._market.trial(counts, max(share * self._until.remaining, 0.0), known)
 
     def _offer(self, counts: Counts, known: Outcome | None = None, share: float = _SHARE_OF_TRIAL) -> Trial:
         """Try a purchase out; it is the best one from then on where it is better."""
@@ -145,8 +139,8 @@ class _Search:
         orders: dict[Expander, Counts] = {}
         for expander in EXPANDERS:
             self._begin(f"what an autoscaler orders ({expander})")
-            until = time.monotonic() + _SHARE_OF_ORDER * self._left()
-            counts = estimator.order(expander, math.inf if estimator.small else until)
+            until = self._until.fraction(_SHARE_OF_ORDER)
+            counts = estimator.order(expander, NEVER if estimator.small else until)
             if counts is not None:
                 orders[expander] = counts
         return orders
@@ -176,7 +170,7 @@ class _Search:
         def offer(counts: Counts, known: Outcome) -> bool:
             return self._offer(counts, known) is self._found.best and not self._found.interrupted
 
-        until = time.monotonic() + (1 - _SHARE_OF_REST) * self._left()
+        until = self._until.fraction(1 - _SHARE_OF_REST)
         draft_purchases(samples, self._market, most, self._budget, lambda: self._found.best, offer, until)
 
     # -- proof ------------------------------------------------------------
@@ -197,7 +191,7 @@ class _Search:
         self._begin("a bound by sums")
         kinds = without_dominated(kinds_of(samples, self._market, most), samples.sizes)
         sums = Sums(samples, self._market, kinds, self._budget)
-        found = sums.bounds(placed, time.monotonic() + share * self._left()).bounds
+        found = sums.bounds(placed, self._until.fraction(share)).bounds
         before = self._bounds.get(placed, {})
         known = self._bounds[placed] = {**before, **found}
         if PRICE in known:

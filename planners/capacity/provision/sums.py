@@ -12,7 +12,6 @@ affinity, groups and devices are left out, and which offer of a kind is bought.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
     from ....framework.vocabulary.arrays import Ints
+    from ....solver.deadline import Deadline
     from .climb import Climbed
     from .sample import Sample
     from .trial import Counts, Market
@@ -168,7 +168,7 @@ class Sums:
         for c, _ in here:
             self.model.add(self._on[c, k] <= int(kind.takes[c]) * x)
 
-    def bounds(self, placed: Counts, until: float) -> Climbed:
+    def bounds(self, placed: Counts, until: Deadline) -> Climbed:
         """Bound what is placed, level by level, and the price of placing at least so much.
 
         A level of which all is placed needs no search. The price has a bound where all levels before it have
@@ -186,10 +186,10 @@ class Sums:
             found.bounds[PRICE] = max(0, floor, found.bounds.get(PRICE, 0))
         return found
 
-    def _relaxed(self, until: float) -> int | None:
+    def _relaxed(self, until: Deadline) -> int | None:
         """Return the bound of the price by the linear relaxation."""
         rows = rows_of(self.model)
         cost = np.zeros(len(rows.low), dtype=np.int64)
         terms = self.price.terms
         cost[[variable.index for variable in terms.variables]] = terms.coefficients
-        return relaxed(rows, cost, until - time.monotonic())
+        return relaxed(rows, cost, until.remaining)

@@ -9,13 +9,13 @@ Source: Glover, Tabu search, part I.
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 if TYPE_CHECKING:
     from ....framework.vocabulary.arrays import Bools, Ints
+    from ....solver.deadline import Deadline
 
 # Steps in all, steps without gain after which the search ends, and steps for which a class that left a node
 # stays out of it.
@@ -50,13 +50,13 @@ class Swaps:
         self._counts = np.vstack((counts, np.ones((1, counts.shape[1]), dtype=counts.dtype)))
         self._over = (asked.T @ counts - free) / scale[:, None]
 
-    def run(self, until: float) -> Ints:
+    def run(self, until: Deadline) -> Ints:
         """Search; return the least overfull packing that was found."""
         best, least = self._counts[:-1].copy(), self._excess()
         tabu = np.zeros(self._counts.shape, dtype=np.int64)
         stale = 0
         for step in range(1, _STEPS + 1):
-            if least <= _NONE or stale >= _PATIENCE or time.monotonic() > until:
+            if least <= _NONE or stale >= _PATIENCE or until.expired:
                 break
             found = self._step(tabu >= step)
             if found is None:

@@ -7,7 +7,6 @@ kube-scheduler's filters (`estimate`).
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -23,6 +22,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import PodClass
     from ....framework.rules.spread import SpreadConstraint
     from ....framework.vocabulary.arrays import Bools, Ints
+    from ....solver.deadline import Deadline
     from .order import Limits, Placed
     from .sample import Sample
     from .trial import Counts, Market
@@ -155,7 +155,7 @@ class Tally:
         return found, [self._cluster.pods[i].key for i in left]
 
     def tried(
-        self, offer: int, batch: int, counts: Counts, placed: Placed, pods: Sequence[str], until: float
+        self, offer: int, batch: int, counts: Counts, placed: Placed, pods: Sequence[str], until: Deadline
     ) -> Option | None:
         """Fill new nodes of an offer as long as each takes a pod, beside what was settled last."""
         del batch, placed, pods
@@ -163,7 +163,7 @@ class Tally:
         rest = self._rest
         taken: dict[str, Hashable] = {}
         while len(rest) and self._limits.allowed(offer, now, now[offer] + 1) > now[offer]:
-            if time.monotonic() > until:
+            if until.expired:
                 break
             more = (*now[:offer], now[offer] + 1, *now[offer + 1 :])
             like_last = now is not counts

@@ -5,7 +5,6 @@ What the relaxation leaves in parts is put where nodes become overfull by little
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -20,6 +19,7 @@ from .node_choice import row
 
 if TYPE_CHECKING:
     from ....framework.vocabulary.arrays import Ints
+    from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
 
 # In how many units the largest request of a resource is counted in the relaxation.
@@ -35,7 +35,7 @@ _WORK: Final = 1.0
 _ROUNDING: Final = 1e-6
 
 
-def crammed(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: float) -> Ints:
+def crammed(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: Deadline) -> Ints:
     """Return how many pods of each class are on each node, (C, N), where nodes are overfull by little.
 
     Parameters
@@ -51,7 +51,7 @@ def crammed(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: float) -> 
     return _with_all(wanted - whole.sum(axis=1), asked, free, most, whole)
 
 
-def _whole_part(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: float) -> Ints:
+def _whole_part(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: Deadline) -> Ints:
     """Return the whole pods of the relaxation that is least overfull, resources as shares of their room."""
     units = np.maximum(asked.max(axis=0) // _GRAINS, 1)
     asked, free = -(-asked // units), free // units[:, None]
@@ -78,7 +78,7 @@ def _whole_part(asked: Ints, free: Ints, most: Ints, wanted: Ints, until: float)
     cost = np.zeros(len(rows.low), dtype=np.int64)
     for variable, weight in over:
         cost[variable.index] = weight
-    values = point(rows, cost, until - time.monotonic())
+    values = point(rows, cost, until.remaining)
     counts = np.zeros_like(most)
     if values is not None:
         for key, variable in on.items():
@@ -118,7 +118,7 @@ def eased(asked: Ints, free: Ints, counts: Ints) -> Ints:
 
 
 def searched(
-    options: SolveOptions, asked: Ints, free: Ints, most: Ints, wanted: Ints, start: Ints, until: float
+    options: SolveOptions, asked: Ints, free: Ints, most: Ints, wanted: Ints, start: Ints, until: Deadline
 ) -> Ints:
     """Put pods on nodes by CP-SAT so that what is left out asks for little."""
     units = np.maximum(asked.max(axis=0) // _GRAINS, 1)

@@ -9,7 +9,6 @@ Of pods that are alike and are left out, one is asked about. Source: docs/sugges
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,6 +18,7 @@ from ....models.eviction_limits import EvictionLimits
 from ....models.progress import unwatched
 from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from ....solver.api import solve_round
+from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.document import limits_of
 from ..why.subjects import find_subject, group_subject
 from .kubectl import kubectl_lines
@@ -75,7 +75,7 @@ def suggest(
     KubestowError
         Where nothing of a name waits, or the round needs what is not supported.
     """
-    start = time.monotonic()
+    start = monotonic()
     if search.limits:
         snapshot = replace(snapshot, limits=search.limits)
     search = replace(search, limits=EvictionLimits(), prefer="none")
@@ -85,7 +85,7 @@ def suggest(
     answers: list[Suggestions] = []
     interrupted = before.plan.stats.interrupted
     for number, (subject, alike) in enumerate(subjects):
-        left = search.time_limit - (time.monotonic() - start)
+        left = search.time_limit - (monotonic() - start)
         seconds = left / (len(subjects) - number)
         one = question_of(snapshot, before, subject, alike, wanted, search, make, seconds)
         interrupted = interrupted or one.run(watch)
@@ -96,7 +96,7 @@ def suggest(
         others_may_wait=wanted.others_may_wait,
         answers=tuple(answers),
         limits=limits_of(before.cluster),
-        wall_seconds=round(waited + time.monotonic() - start, 3),
+        wall_seconds=round(waited + monotonic() - start, 3),
         interrupted=interrupted,
     )
 
@@ -154,7 +154,7 @@ def question_of(
     names = tuple(_names(wanted.node_groups))
     asked = Asked(snapshot, subject, wanted.costs, names, movable=running - kept)
     menu = choose(menu_of(asked))
-    deadline = time.monotonic() + seconds
+    deadline = Deadline.after(seconds)
     trials = Trials(snapshot, cluster, subject.keys, kept, menu, search, make, deadline, wanted.node_groups)
     return Question(plan, asked, alike, menu, trials, search.seed, wanted.alternatives)
 

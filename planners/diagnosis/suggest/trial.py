@@ -13,7 +13,6 @@ and each of them rules out other sets as well (`Trial.exact`):
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -34,6 +33,7 @@ if TYPE_CHECKING:
     from ....models.inputs.changes import Changed, ChangeSet
     from ....models.plan import Plan, Tier
     from ....models.snapshot import Snapshot
+    from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from .step import Menu, Step
 
@@ -110,8 +110,8 @@ class Trials:
     options : SolveOptions
     make : function
         Makes changes (`instances.what_if.apply.changed_by`).
-    deadline : float
-        The time by `time.monotonic` at which trials end.
+    deadline : Deadline
+        The time by `monotonic` at which trials end.
     node_groups : tuple of mapping
         Node groups of which nodes can be added.
     """
@@ -125,7 +125,7 @@ class Trials:
         menu: Menu,
         options: SolveOptions,
         make: Make,
-        deadline: float,
+        deadline: Deadline,
         node_groups: tuple[Mapping[str, Any], ...] = (),
     ) -> None:
         self._snapshot = snapshot
@@ -150,7 +150,7 @@ class Trials:
 
     def seconds_left(self) -> float:
         """Seconds until the deadline."""
-        return self.deadline - time.monotonic()
+        return self.deadline.remaining
 
     def change_set(self, steps: Sequence[Step], name: str = "trial") -> ChangeSet:
         """Return steps as changes."""

@@ -1,10 +1,11 @@
-"""The time of one question: every step of its answer ends with it."""
+"""Solver options for the steps of one question, which share its deadline."""
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
+
+from ....solver.deadline import Deadline
 
 if TYPE_CHECKING:
     from ....solver.options import SolveOptions
@@ -14,7 +15,7 @@ LEAST = 0.2
 
 
 class Clock:
-    """Hands out what is left of the time that a question was given.
+    """Divides a question's time limit among its solves.
 
     Parameters
     ----------
@@ -24,13 +25,8 @@ class Clock:
 
     def __init__(self, options: SolveOptions) -> None:
         self._options = options
-        self._end = time.monotonic() + options.time_limit
-
-    @property
-    def left(self) -> float:
-        """The seconds that are left; not positive where time is out."""
-        return self._end - time.monotonic()
+        self.deadline = Deadline.after(options.time_limit)
 
     def options(self, share: float = 1.0) -> SolveOptions:
         """Return the options of a step that may take a share of what is left."""
-        return replace(self._options, time_limit=max(share * self.left, LEAST))
+        return replace(self._options, time_limit=max(share * self.deadline.remaining, LEAST))

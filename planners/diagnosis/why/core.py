@@ -109,7 +109,7 @@ class CoreSearch:
     @property
     def in_time(self) -> bool:
         """Whether time is left."""
-        return self._clock.left > 0
+        return not self._clock.deadline.expired
 
     def first(self, start: Collection[Reason] | None) -> Core:
         """Find the core that is shown first; `start` is one that is known already by proof."""

@@ -8,7 +8,6 @@ answer.
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -18,6 +17,7 @@ from ....framework.build import build_cluster
 from ....framework.rules.groups import group_of
 from ....framework.rules.supported import require_supported
 from ....models.tiers import ASKED
+from ....solver.deadline import monotonic
 from ....solver.decomposition.search import search_round
 from ....solver.options import SolveOptions
 from ....solver.plans.objective import valuate
@@ -90,7 +90,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     like : Cluster, optional
         The index of a round that differs little from this one.
     """
-    start = time.monotonic()
+    start = monotonic()
     cluster = build_cluster(snapshot, like=like)
     require_supported(cluster)
     asked = cluster.asked.intersection(cluster.pending)
@@ -131,9 +131,9 @@ def _with_others(
     some = _most_likely(cluster, unit, others)
     if some:
         part = cluster.with_queue([*unit, *some])
-        seconds = _SHARE * (options.time_limit - time.monotonic() + start)
+        seconds = _SHARE * (options.time_limit - monotonic() + start)
         limited = replace(options, time_limit=max(seconds, 0.1))
-        search = Search(build_problem(part), limited, None, time.monotonic())
+        search = Search(build_problem(part), limited, None, monotonic())
         search.run([])
         if search.valuation.by_name()[ASKED]:
             return _replayed(part, search.best, alone=False)

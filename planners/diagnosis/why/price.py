@@ -47,12 +47,12 @@ def price(
     """
     keys = frozenset(snapshot.asked)
     placeable = {"answer": "placeable", **placement(answer)}
-    if clock.left <= 0:
+    if clock.deadline.expired:
         return placeable
     best, greedy = solve_both(replace(snapshot, asked=()), clock.options(_FIRST), progress)
     if keys & best.placed().keys():
         return {"answer": "placed", **_placed(best, greedy, keys)}
-    if best.stats.interrupted or clock.left <= 0:
+    if best.stats.interrupted or clock.deadline.expired:
         return placeable
     forced = solve_round(snapshot, clock.options(), progress, known=answer.outcome).plan
     if not forced.stats.admissible:

@@ -9,7 +9,6 @@ Whatever is printed as an order was replayed. Source: docs/model.md, "Moves"; do
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -17,6 +16,7 @@ from ....framework.rules.movable import WITH_NODE, WORDS
 from ....models.errors import is_interrupt
 from ....models.progress import unwatched
 from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
+from ....solver.deadline import Deadline, monotonic
 from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from . import in_name_order
@@ -79,7 +79,7 @@ def drain(
     KubestowError
         Where the cluster needs what this release does not support.
     """
-    start = time.monotonic()
+    start = monotonic()
     search = search or SolveOptions()
     task = task_of(snapshot, nodes, wanted, watch)
     decision = _Decision(task, search, progress, watch, start)
@@ -96,7 +96,7 @@ def drain(
     once_open = None
     if not interrupted and decision.obstacles and all(each.kind == "budget" for each in decision.obstacles):
         closed = frozenset(each.budget for each in decision.obstacles)
-        left = max(search.time_limit - (time.monotonic() - start), _INSTANT)
+        left = max(search.time_limit - (monotonic() - start), _INSTANT)
         easier = replace(search, time_limit=left)
         opened = drain(_opened(snapshot, closed), nodes, wanted, easier, progress, watch=watch)
         interrupted = opened.stats.interrupted
@@ -118,7 +118,7 @@ def drain(
         uncordoned=tuple(map(task.name, sorted(task.shut))) if decision.changes is not None else (),
         in_name_order=_told(task, named, by_name, [each for each in staying if each.blocks]),
         stats=DrainStats(
-            wall_seconds=round(waited + time.monotonic() - start, 3),
+            wall_seconds=round(waited + monotonic() - start, 3),
             verified=decision.changes is not None,
             interrupted=interrupted,
         ),
@@ -173,7 +173,7 @@ class _Decision:
         self._search = search
         self._progress = progress
         self._watch = watch
-        self._deadline = start + search.time_limit
+        self._deadline = Deadline(start + search.time_limit)
         self.changes: Sequence[Change] | None = None
         self.obstacles: tuple[Obstacle, ...] = ()
 
@@ -213,7 +213,7 @@ class _Decision:
 
     def _left(self) -> SolveOptions | None:
         """Return the search that there is time for; None for no more."""
-        left = self._deadline - time.monotonic()
+        left = self._deadline.remaining
         return replace(self._search, time_limit=left) if left > 0 else None
 
     def _places(self, state: State, pods: Collection[int], closed: Collection[int]) -> dict[int, int]:

@@ -7,7 +7,6 @@ little is on them; a replacement prefers nodes that need not be drained any more
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
@@ -28,6 +27,7 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Change
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
+    from ....solver.deadline import Deadline
     from .batches import Choose
     from .task import Task
 
@@ -64,12 +64,12 @@ class Emptying:
     task : Task
     placing : callable
         The round's best plan, for where greedy placing fails.
-    deadline : float
-        When to stop asking for it (`time.monotonic`).
+    deadline : Deadline
+        When to stop asking for it (`monotonic`).
     watch : ProgressListener
     """
 
-    def __init__(self, task: Task, placing: Placing, deadline: float, watch: ProgressListener) -> None:
+    def __init__(self, task: Task, placing: Placing, deadline: Deadline, watch: ProgressListener) -> None:
         moving = task.moving
         self._task = task
         self._moving = moving
@@ -197,7 +197,7 @@ class Emptying:
     def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
         """Move all pods of some nodes as the round's best plan has it; None where that does not go."""
         pods = [i for n in nodes for i in self._pods_on(n)]
-        if time.monotonic() >= self._deadline:
+        if self._deadline.expired:
             return None
         closed = {*nodes, *np.flatnonzero(~self._open).tolist()}
         targets = self._placing(self._state, pods, closed)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -11,6 +10,7 @@ from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint, Rebalance, Unmovable
+from ....solver.deadline import Deadline, monotonic
 from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
@@ -82,7 +82,7 @@ def rebalance(
     ReplayFailure
         Where a plan does not pass its replay (a bug).
     """
-    start = time.monotonic()
+    start = monotonic()
     options = options or SolveOptions()
     if options.prefer == wishes.goal:
         options = replace(options, prefer="none")
@@ -95,7 +95,7 @@ def rebalance(
     search = MoveSearch(problem, whole, progress, watch, start)
     search.state.offer(rule)  # however early an interrupt comes, the answer is no worse
     try:
-        search.run(_starts(problem, rule, start + _START_SHARE * whole.time_limit))
+        search.run(_starts(problem, rule, Deadline(start + _START_SHARE * whole.time_limit)))
     except BaseException as error:
         if not is_interrupt(error):
             raise
@@ -106,7 +106,9 @@ def rebalance(
     bounds = {t.name: state.incumbent.bound(t.name) for t in value.tiers}
     points: tuple[FrontPoint, ...] | None = None
     if frontier:
-        points = () if interrupted else front(problem, search, [rule], options, start + limit, watch)
+        points = (
+            () if interrupted else front(problem, search, [rule], options, Deadline(start + limit), watch)
+        )
 
     def words() -> Rebalance:
         return Rebalance(
@@ -129,7 +131,7 @@ def rebalance(
         )
 
     found, again = run_to_the_end(words)
-    seconds = round(waited + time.monotonic() - start, 3)
+    seconds = round(waited + monotonic() - start, 3)
     stats = found.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interrupted or again})
     return found.model_copy(update={"stats": stats})
 
@@ -148,7 +150,7 @@ def _rule(round_: MoveRound, problem: Problem, watch: ProgressListener) -> Outco
     return Outcome()
 
 
-def _starts(problem: Problem, rule: Outcome, until: float) -> Iterator[Outcome]:
+def _starts(problem: Problem, rule: Outcome, until: Deadline) -> Iterator[Outcome]:
     """Yield plans to begin with."""
     mobility = problem.mobility
     assert mobility is not None

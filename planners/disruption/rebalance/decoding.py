@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....framework.state.state import State
+    from ....solver.deadline import Deadline
     from ....solver.model.solution import Solution
 
 # Moves up to which one pod after the other is let go where batches came to no end.
@@ -50,7 +51,7 @@ class Decoded:
     conflict: tuple[Component, Component] | None = None
 
 
-def decode(problem: Problem, solution: Solution, deadline: float) -> Decoded:
+def decode(problem: Problem, solution: Solution, deadline: Deadline) -> Decoded:
     """Put a solution in an order."""
     wanted = relocations(problem, solution)
     moves, partial, none = _order(problem, wanted, deadline)
@@ -89,7 +90,7 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
 
 
 def _order(
-    problem: Problem, wanted: Relocations, deadline: float
+    problem: Problem, wanted: Relocations, deadline: Deadline
 ) -> tuple[Sequence[Move] | None, Sequence[Move], bool]:
     """Return an order, the longest part of one without pods that are away, and whether none exists."""
     partial: Sequence[Move] = ()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
@@ -17,6 +16,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import Problem, VictimClass
     from ....framework.state.moves import Move
     from ....framework.state.state import State
+    from ....solver.deadline import Deadline
     from .assignment import Relocations
 
 #: Situations that are looked at, and pods that move or come, at most.
@@ -31,7 +31,7 @@ class ExhaustiveOrder:
     to each node. Which budgets are charged follows from that as long as pods of a class charge the same.
     """
 
-    def __init__(self, problem: Problem, wanted: Relocations, deadline: float) -> None:
+    def __init__(self, problem: Problem, wanted: Relocations, deadline: Deadline) -> None:
         assert problem.mobility is not None
         self._problem, self._cluster, self._wanted = problem, problem.cluster, wanted
         self._deadline = deadline
@@ -84,7 +84,7 @@ class ExhaustiveOrder:
         if key in self._seen:
             return False
         self._seen.add(key)
-        if len(self._seen) > LIMIT or time.monotonic() > self._deadline:
+        if len(self._seen) > LIMIT or self._deadline.expired:
             self._complete = False
             return False
         return self._bind_one() or self._leave_one() or self._mark_one()

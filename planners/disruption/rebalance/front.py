@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
@@ -11,6 +10,7 @@ from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint
+from ....solver.deadline import Deadline
 from ....solver.model.cp_solver import cp_solver
 from .decoding import outcome_of
 from .document import tiers_of
@@ -48,7 +48,7 @@ def front(
     best: MoveSearch,
     plans: list[Outcome],
     options: SolveOptions,
-    until: float,
+    until: Deadline,
     watch: ProgressListener = unwatched,
 ) -> tuple[FrontPoint, ...]:
     """Search the best gain for each number of moves.
@@ -59,7 +59,7 @@ def front(
         That without a limit below its own; its plan is the last point, and its bound holds of all.
     plans : list of Outcome
         To begin with; of those with too many moves the first ones are kept.
-    until : float
+    until : Deadline
         When to stop, on the monotonic clock: then points get what is known by then.
     """
     mobility = problem.mobility
@@ -68,7 +68,7 @@ def front(
     wanted = caps(len(last.best.victims))
     known, points = list(plans), list[FrontPoint]()
     for place, most in enumerate(wanted[:-1]):
-        left = until - time.monotonic()
+        left = until.remaining
         capped = replace(problem, mobility=replace(mobility, most=most, memory=False))
         if best.state.large and last.valuation.tiers[0].name in best.state.sums.goals:
             seconds = max(left / (len(wanted) - place), _LEAST)
@@ -98,7 +98,7 @@ def _summed(
     held = [(tiers.MOVES, most)]
     plans: list[Sequence[Move]] = [(), *(_beginning(capped, outcome, most) for outcome in known)]
     if sums.free:
-        until = time.monotonic() + seconds
+        until = Deadline.after(seconds)
         plans.append(these_emptied(capped, sums.freest(held, solver), until))
     found = []
     for moves in plans:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -19,20 +18,16 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....framework.vocabulary.arrays import Ints
+    from ....solver.deadline import Deadline
 
 #: Nodes that are tried for one pod: those that lack least.
 _TRIES: Final = 20
 
 
-def room_made(problem: Problem, moves: Sequence[Move], until: float) -> tuple[Move, ...]:
+def room_made(problem: Problem, moves: Sequence[Move], until: Deadline) -> tuple[Move, ...]:
     """Go on from a plan: let pods in that wait, each by moving few others within their budgets.
 
     Members of groups are left out: one of them alone may be none.
-
-    Parameters
-    ----------
-    until : float
-        When to stop, on the monotonic clock.
     """
     mobility = problem.mobility
     assert mobility is not None
@@ -43,7 +38,7 @@ def room_made(problem: Problem, moves: Sequence[Move], until: float) -> tuple[Mo
     for cls in sorted(problem.classes, key=lambda c: (-c.priority, c.index)):
         waiting = [i for i in cls.pods if i not in made and state.node_of[i] < 0]
         for pod in waiting if group_of(problem.cluster, cls.pod) is None else ():
-            if time.monotonic() > until:
+            if until.expired:
                 return tuple(done)
             found = _let_in(problem, state, cls, pod, left)
             if found is None:

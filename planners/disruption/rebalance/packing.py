@@ -17,7 +17,6 @@ Source: Gilmore and Gomory, A linear programming approach to the cutting-stock p
 from __future__ import annotations
 
 import math
-import time
 from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import TYPE_CHECKING, Final
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
 
     from ....encoders.problem import Problem
     from ....framework.vocabulary.arrays import Bools, Ints
+    from ....solver.deadline import Deadline
     from .sums import MoveSums
 
 #: Types of nodes beyond which those of one size are taken for one type, with the most room of any.
@@ -132,13 +132,13 @@ class Packing:
             for node in kind.nodes:
                 self.patterns[k][tuple(sorted(there.get(node, {}).items()))] = None
 
-    def tighten(self, until: float) -> bool:
+    def tighten(self, until: Deadline) -> bool:
         """Look for patterns until none helps or the time is up; return whether none helps any more.
 
         Each round's prices become a row of the sums where they bound more than those before.
         """
-        while time.monotonic() < until:
-            prices = self._prices(until - time.monotonic())
+        while not until.expired:
+            prices = self._prices(until.remaining)
             if prices is None:
                 return False
             whole = [max(0, round(p * _SCALE / max(prices.max(), 1e-12))) for p in prices.tolist()]
@@ -154,7 +154,7 @@ class Packing:
                 return True
         return False
 
-    def _best(self, k: int, prices: Sequence[int], until: float) -> tuple[int, Pattern | None]:
+    def _best(self, k: int, prices: Sequence[int], until: Deadline) -> tuple[int, Pattern | None]:
         """Return the most that a pattern of a type may be worth, and the best one that was found."""
         kind, model = self.types[k], cp_model.CpModel()
         used = [c for c, p in enumerate(prices) if p > 0 and kind.limits[c] > 0]
@@ -167,7 +167,7 @@ class Packing:
             )
         model.maximize(sum(prices[c] * x[c] for c in used))
         solver = cp_solver()
-        solver.parameters.max_time_in_seconds = max(min(_PRICING_LIMIT, until - time.monotonic()), 0.05)
+        solver.parameters.max_time_in_seconds = max(min(_PRICING_LIMIT, until.remaining), 0.05)
         status = solver.solve(model)
         ceiling = sum(prices[c] * kind.limits[c] for c in used)
         if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.tiers import PREFERENCES
-from ....solver.deadline import OutOfTime
+from ....solver.deadline import OutOfTime, monotonic
 from ....solver.model.cp_solver import cp_solver
 from ....solver.model.interrupts import run_interruptibly
 from ....solver.search import phases
@@ -62,7 +61,7 @@ class MoveSearch:
         start: float | None = None,
         params: SearchParams = DEFAULT,
     ) -> None:
-        begin = time.monotonic() if start is None else start
+        begin = monotonic() if start is None else start
         self.state = MoveState(problem, options, params, progress, begin, watch)
 
     def run(self, candidates: Iterable[Outcome] = ()) -> None:
@@ -96,16 +95,16 @@ class MoveSearch:
         state = self.state
         packing = state.packing
         packing.see(state.best_end.node_of.tolist())
-        packing.tighten(self._after(_PATTERN_SHARE))
+        packing.tighten(state.deadline.fraction(_PATTERN_SHARE))
         if tiers.FREE_NODES not in state.sums.goals:
             return
-        seconds = self._after(_CHOICE_SHARE) - time.monotonic()
+        seconds = _CHOICE_SHARE * state.seconds_left
         solver = self._solver(seconds, state.options.workers)
         mobility = state.problem.mobility
         if mobility is not None and mobility.most is not None:
             nodes, interrupted = run_interruptibly(lambda: state.sums.freest((), solver), solver.stop_search)
             state.interrupted |= interrupted
-            plan = these_emptied(state.problem, nodes, self._after(_CHOICE_SHARE))
+            plan = these_emptied(state.problem, nodes, state.deadline.fraction(_CHOICE_SHARE))
             state.offer(*outcome_of(state.problem, plan))
             return
         chosen, interrupted = run_interruptibly(lambda: packing.chosen(solver), solver.stop_search)
@@ -136,10 +135,6 @@ class MoveSearch:
         solver = cp_solver(workers=workers, seed=self.state.options.seed)
         solver.parameters.max_time_in_seconds = max(seconds, 0.1)
         return solver
-
-    def _after(self, share: float) -> float:
-        """Return when a share of the time that is left is over."""
-        return time.monotonic() + share * max(self.state.seconds_left, 0.0)
 
     def _solve(self, names: list[str], k: int) -> int:
         """Search the tiers from the k-th on that go together; return how many are settled."""

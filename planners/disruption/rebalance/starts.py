@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING, Protocol
 
 import numpy as np
@@ -20,6 +19,7 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....framework.vocabulary.arrays import Bools
+    from ....solver.deadline import Deadline
 
 
 class Choice(Protocol):
@@ -48,7 +48,7 @@ def tightest(problem: Problem, state: State, pod: int, within: Bools) -> int:
 
 
 def one_at_a_time(
-    problem: Problem, choose: Choice = first, until: float | None = None, begin: Sequence[Move] = ()
+    problem: Problem, choose: Choice = first, until: Deadline | None = None, begin: Sequence[Move] = ()
 ) -> tuple[Move, ...]:
     """Empty one node after the other, the one first whose pods are least, if all its pods go elsewhere.
 
@@ -58,8 +58,6 @@ def one_at_a_time(
 
     Parameters
     ----------
-    until : float, optional
-        When to stop, on the monotonic clock.
     begin : sequence of Move
         What is done first: pods that wait are bound.
     """
@@ -72,7 +70,7 @@ def one_at_a_time(
     taken = {step.node for step in begin if isinstance(step, Bind)}
     most = mobility.limit
     for node, pods in candidates(problem):
-        if until is not None and time.monotonic() > until:
+        if until is not None and until.expired:
             break
         if node in taken or len(pods) > most:
             continue
@@ -89,15 +87,10 @@ def one_at_a_time(
     return tuple(moves)
 
 
-def these_emptied(problem: Problem, nodes: Sequence[int], until: float) -> tuple[Move, ...]:
+def these_emptied(problem: Problem, nodes: Sequence[int], until: Deadline) -> tuple[Move, ...]:
     """Empty some nodes, the least loaded first, into all others, where there is least room left.
 
     A node of which some pod finds no place is left alone.
-
-    Parameters
-    ----------
-    until : float
-        When to stop, on the monotonic clock.
     """
     mobility = problem.mobility
     assert mobility is not None
@@ -108,7 +101,7 @@ def these_emptied(problem: Problem, nodes: Sequence[int], until: float) -> tuple
     wanted = frozenset(nodes)
     most = mobility.limit
     for node, pods in candidates(problem):
-        if time.monotonic() > until:
+        if until.expired:
             break
         if node not in wanted or len(pods) > most:
             continue

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ....framework.measures.preferences import most_points
 from ....models import tiers
-from ....solver.deadline import until
+from ....solver.deadline import Deadline
 from ....solver.plans.objective import end_state
 from ....solver.plans.outcome import Outcome
 from ....solver.search.incumbent import Incumbent
@@ -32,8 +31,8 @@ class MoveState(SearchState):
     """The state of the search of one problem with moves."""
 
     def __post_init__(self) -> None:
-        self.deadline = self.start + self.options.time_limit
-        self.watch = until(self.deadline, self.watch)
+        self.deadline = Deadline(self.start + self.options.time_limit)
+        self.watch = self.deadline.enforcing(self.watch)
         self.decisions = decisions(self.problem)
         nothing = Outcome()
         self.incumbent = Incumbent(self.problem.cluster, nothing, self._value(nothing, self.problem.state))
@@ -81,7 +80,7 @@ class MoveState(SearchState):
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; one without an order is excluded."""
-        found = decode(self.problem, solution, min(self.deadline, time.monotonic() + self._order_seconds))
+        found = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
         value = self.offer(found.outcome, found.end)
         if not found.whole:
             if found.conflict is None:

@@ -1,7 +1,6 @@
 """Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
 
 import math
-import time
 
 import pytest
 from support.builders import cluster, node, pod
@@ -22,6 +21,7 @@ from kubestow.planners.capacity.provision.plain import is_plain
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.trial import Market
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.replay import replay
 
 ONE = pod("p").label(app="x").req(cpu="1")
@@ -158,7 +158,7 @@ def test_least_numbers_beyond_the_stock_are_told():
 def searched(round_):
     """Search a tiny round; return what was found and the market."""
     market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
-    return search(market, round_.budget, time.monotonic() + OPTIONS.time_limit, lambda words: None), market
+    return search(market, round_.budget, Deadline.after(OPTIONS.time_limit), lambda words: None), market
 
 
 def held(seed):

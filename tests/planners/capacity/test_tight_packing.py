@@ -1,6 +1,5 @@
 """Tight packings: every pod is kept, no node is overfull in the end, and what fits only by swaps is found."""
 
-import time
 from random import Random
 
 import numpy as np
@@ -9,6 +8,7 @@ from support.proof import OPTIONS
 
 from kubestow.planners.capacity.provision.swaps import Swaps
 from kubestow.planners.capacity.provision.tight_packing import crammed, eased, searched
+from kubestow.solver.deadline import Deadline
 
 
 def drawn(seed):
@@ -23,7 +23,7 @@ def drawn(seed):
 
 
 def until():
-    return time.monotonic() + OPTIONS.time_limit
+    return Deadline.after(OPTIONS.time_limit)
 
 
 @pytest.mark.parametrize("seed", range(12))

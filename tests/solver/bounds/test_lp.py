@@ -1,7 +1,5 @@
 """Linear solvers that break down."""
 
-import time
-
 import numpy as np
 import pytest
 from ortools.math_opt.python import mathopt
@@ -13,6 +11,7 @@ from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.bounds.lp import Glop
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import Completion, RoundModel
 from kubestow.solver.packing.covering import Covering, Relaxation
 from kubestow.solver.search.tier_bounds import Bounding
@@ -65,7 +64,7 @@ def bound_by_columns():
     model = RoundModel(build_problem(build_cluster(snapshot_of(packing(3, 4, 1, 1.0, 0)))), OPTIONS)
     name = tiers.scheduled(0)
     assert model.complete({}, {}, [name], PLENTY) is Completion.COMPLETE
-    return Bounding(model, OPTIONS).by_columns(name, time.monotonic() + PLENTY)[0]
+    return Bounding(model, OPTIONS).by_columns(name, Deadline.after(PLENTY))[0]
 
 
 def nodes_of_a_covering():
@@ -73,7 +72,7 @@ def nodes_of_a_covering():
     patterns = np.array([[2, 0], [0, 1]], dtype=np.int8)
     covering = Covering(patterns, 10, np.array([4, 3]), [np.array([0, 1])], [0])
     relaxation = Relaxation(covering)
-    until = time.monotonic() + PLENTY
+    until = Deadline.after(PLENTY)
     relaxation.solve(np.array([2, 1]), until)
     found = relaxation.solve(covering.sizes, until)
     return None if found is None else round(found.nodes, 6)

@@ -16,6 +16,7 @@ from support.strategies import small
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InternalError, KubestowError
 from kubestow.solver.api import solve
+from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.dask_engine import require_dask
 from kubestow.solver.decomposition.engine import Here, Processes, engine_for
 from kubestow.solver.decomposition.search import search_round
@@ -135,7 +136,7 @@ def test_there_are_no_more_slots_than_workers_and_pieces(options, slots):
 def found(snapshot, options):
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster)
-    result = search_round(cluster, greedy, options, None, time.monotonic(), least=1)
+    result = search_round(cluster, greedy, options, None, monotonic(), least=1)
     return result.best, result.bounds, result.variables
 
 

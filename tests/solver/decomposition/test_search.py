@@ -1,6 +1,5 @@
 """Parts solved on their own add up to the round solved as a whole, in every tier and on every engine."""
 
-import time
 from dataclasses import replace
 
 import pytest
@@ -14,6 +13,7 @@ from support.strategies import small, tiny
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
+from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.search import LEAST, search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.replay import replay
@@ -77,7 +77,7 @@ def test_an_interruption_keeps_what_is_known_of_every_part(seed):
     def interrupt(progress):
         raise KeyboardInterrupt
 
-    found = search_round(index, greedy, OPTIONS, interrupt, time.monotonic(), least=APART)
+    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), least=APART)
     plan = plan_of(index, found)
     replay(index, plan)
     assert found.interrupted

@@ -1,7 +1,5 @@
 """Bounds from who leaves each node: of rounds made by hand; no plan of a random round beats one."""
 
-import time
-
 import pytest
 from support.builders import budget, cluster, node
 from support.device_rounds import tiny_mixed
@@ -18,6 +16,7 @@ from support.whole_rounds import tiny_wholes
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.departures.columns import departures_of
 from kubestow.solver.departures.demand import scarce_resources
 from kubestow.solver.departures.params import DepartureParams
@@ -37,7 +36,7 @@ def bounds_of(snapshot, wanted, params):
     for name, value in wanted.items():
         departures = departures_of(problem, held, params)
         if departures is not None and name in departures.kinds.tiers:
-            found[name] = departures.bound(name, held, time.monotonic() + 600, 1000)
+            found[name] = departures.bound(name, held, Deadline.after(600), 1000)
         held[name] = value
     return found
 
@@ -154,7 +153,7 @@ def test_columns_that_are_forgotten_leave_one_for_each_type(seed):
     if departures is None:
         pytest.skip("nobody can leave")
     for name in sorted(departures.kinds.tiers):
-        departures.bound(name, values, time.monotonic() + 600, 1000)
+        departures.bound(name, values, Deadline.after(600), 1000)
     before = set(departures.known)
     departures.forget(1024.0 * 1024.0)
     assert set(departures.known) == before
@@ -166,7 +165,7 @@ def test_columns_that_are_forgotten_leave_one_for_each_type(seed):
 def test_a_column_that_is_dearer_than_the_best_one_is_forgotten():
     snapshot, _ = ROWS[0].values
     departures = departures_of(build_problem(build_cluster(snapshot)), {scheduled(100): 2}, DepartureParams())
-    departures.bound(evicted(100, 0), {scheduled(100): 2}, time.monotonic() + 600, 1000)
+    departures.bound(evicted(100, 0), {scheduled(100): 2}, Deadline.after(600), 1000)
     best = next(iter(departures.known))
     wasteful = best._replace(choice=int(departures.choices.first[best.kind + 1]) - 1, pods=(0,))
     departures.known[wasteful] = None

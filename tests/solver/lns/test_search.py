@@ -1,6 +1,5 @@
 """Large-neighbourhood search: every step keeps all rows of the model and never makes a tier worse."""
 
-import time
 from contextlib import closing
 from itertools import islice
 from random import Random
@@ -17,6 +16,7 @@ from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.lns.params import DEFAULT, LnsParams
 from kubestow.solver.lns.search import LargeNeighbourhoodSearch
 from kubestow.solver.model.round_model import RoundModel
@@ -51,7 +51,7 @@ def begin(problem, lns, names):
 
 
 def steps(lns, number):
-    with closing(lns.run(time.monotonic() + 3600)) as run:
+    with closing(lns.run(Deadline.after(3600))) as run:
         yield from islice(run, number)
 
 

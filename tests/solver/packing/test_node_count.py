@@ -1,6 +1,5 @@
 """Whether so many pods fit on alike nodes: patterns, what prices prove, dives, and the answer."""
 
-import time
 from itertools import combinations_with_replacement, product
 
 import numpy as np
@@ -15,6 +14,7 @@ from support.sweeps import few_or_all
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.packing.covering import Covering, Relaxation, prove
 from kubestow.solver.packing.dive import dive
 from kubestow.solver.packing.node_count import NodeCount, Verdict
@@ -112,7 +112,7 @@ def test_whatever_the_prices_no_solution_is_refuted_and_none_has_an_unusable_pat
 @settings(max_examples=few_or_all(50, 5000))
 @given(coverings())
 def test_the_relaxation_takes_no_more_nodes_than_a_solution_and_a_dive_finds_solutions_alone(covering):
-    until = time.monotonic() + SOON
+    until = Deadline.after(SOON)
     relaxed = Relaxation(covering).solve(covering.sizes, until)
     some = next(solutions(covering), None)
     if some is not None:
@@ -127,10 +127,10 @@ def test_the_relaxation_takes_no_more_nodes_than_a_solution_and_a_dive_finds_sol
 
 def test_a_relaxation_of_more_nodes_than_there_are_is_given_up():
     covering = Covering(np.array([[1]], dtype=np.int8), 1, np.array([2]), [np.array([0])], [0])
-    relaxation, until = Relaxation(covering), time.monotonic() + SOON
+    relaxation, until = Relaxation(covering), Deadline.after(SOON)
     assert relaxation.solve(covering.sizes, until, most=1) is None
     assert relaxation.solve(covering.sizes, until, most=2).nodes == pytest.approx(2)
-    assert relaxation.solve(covering.sizes, time.monotonic() - 1) is None
+    assert relaxation.solve(covering.sizes, Deadline.after(-1)) is None
     assert dive(covering, relaxation, 0, PackingParams(), until) is None
 
 
@@ -149,7 +149,7 @@ def count_of(*objects, **changes):
 
 
 def decide(count, held, name, target):
-    return count.decide(held, name, target, time.monotonic() + SOON)
+    return count.decide(held, name, target, Deadline.after(SOON))
 
 
 def best(nodes, room, important, others):

@@ -1,13 +1,12 @@
 """Nodes filled to the brim: each pod once, within every limit, and as seldom as can be in vain."""
 
-import time
-
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from ortools.sat.python import cp_model
 
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.packing.cover import exact_cover
 from kubestow.solver.packing.packer import Packer
 from kubestow.solver.packing.params import PackingParams
@@ -24,7 +23,7 @@ def new_solver(seconds):
 
 def packed(side, effort=30, seed=0, **changes):
     packer = Packer(side, (seed,), new_solver, PackingParams(**changes))
-    return packer.run(time.monotonic() + SOON, effort)
+    return packer.run(Deadline.after(SOON), effort)
 
 
 def cut(rng, nodes, pods_per_node, slack=0, copies=1):
@@ -114,7 +113,7 @@ def test_what_cannot_be_packed_is_given_up(side, last):
 
 def test_no_time_is_no_plan():
     side = cut(np.random.default_rng(0), nodes=2, pods_per_node=2, slack=500)
-    assert Packer(side, (0,), new_solver).run(time.monotonic() - 1.0, 30) is None
+    assert Packer(side, (0,), new_solver).run(Deadline.after(-1), 30) is None
     assert packed(side) is not None
 
 

@@ -1,7 +1,5 @@
 """Which rounds are packed, who stands where by the sums, and what comes of it in numbers of the round."""
 
-import time
-
 import pytest
 from ortools.sat.python import cp_model
 from support.builders import cluster, group, node
@@ -11,6 +9,7 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
 from kubestow.solver.bounds.summed import SummedModel
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.packing.params import PackingParams
 from kubestow.solver.packing.quotas import quotas
 from kubestow.solver.packing.search import Packing
@@ -36,7 +35,7 @@ def packing_of(problem, **changes):
 
 
 def drawn(problem, held=(), names=(SCHEDULED,)):
-    until = time.monotonic() + SOON
+    until = Deadline.after(SOON)
     return quotas(problem, packing_of(problem).sides, held, names, new_solver, PackingParams(), until)
 
 
@@ -122,7 +121,7 @@ def test_a_plan_in_numbers_lets_stay_whom_it_can():
         low.named("small").req(cpu="1").on("n"),
         high.req(cpu="3"),
     )
-    found = packing_of(problem).plan([(SCHEDULED, 1)], [], 3, time.monotonic() + SOON)
+    found = packing_of(problem).plan([(SCHEDULED, 1)], [], 3, Deadline.after(SOON))
     gone = [int(problem.victims[v].usage.max()) for v in found.leaving]
     assert found.counts == {(0, 0): 1}
     assert gone == [3000]
@@ -131,13 +130,13 @@ def test_a_plan_in_numbers_lets_stay_whom_it_can():
 def test_sums_that_no_packing_attains_are_given_up():
     problem = problem_of(*(node(n, cpu="3") for n in "ab"), high.req(cpu="2").times(3))
     packing = packing_of(problem)
-    assert packing.plan([(SCHEDULED, 3)], [], 3, time.monotonic() + SOON) is None
-    assert packing.plan([(SCHEDULED, 2)], [], 3, time.monotonic() + SOON) is not None
+    assert packing.plan([(SCHEDULED, 3)], [], 3, Deadline.after(SOON)) is None
+    assert packing.plan([(SCHEDULED, 2)], [], 3, Deadline.after(SOON)) is not None
 
 
 def test_no_time_is_no_plan():
     problem = problem_of(node("n", cpu="3"), high.req(cpu="2"))
-    assert packing_of(problem).plan([(SCHEDULED, 1)], [], 3, time.monotonic() - 1.0) is None
+    assert packing_of(problem).plan([(SCHEDULED, 1)], [], 3, Deadline.after(-1)) is None
 
 
 def test_room_that_sums_up_beyond_64_bits_is_divided_as_it_is(monkeypatch):

@@ -1,7 +1,5 @@
 """Node types, patterns, and the bounds and plans that column generation makes of them."""
 
-import time
-
 import numpy as np
 import pytest
 from ortools.math_opt.python import mathopt
@@ -14,6 +12,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import Completion, RoundModel
 from kubestow.solver.patterns.node_types import node_types_of
 from kubestow.solver.search.tier_bounds import Bounding
@@ -97,7 +96,7 @@ def test_the_bound_holds_and_the_plan_is_one(seed, utilisation):
     name = tiers.scheduled(0)
     optimum = -best(model.context.model, model.cost(name))[0]
     bounding = started(model)
-    bound, solution = bounding.by_columns(name, time.monotonic() + PLENTY)
+    bound, solution = bounding.by_columns(name, Deadline.after(PLENTY))
     assert optimum <= bound <= bounding.relax(name, PLENTY)
     assert solution is None or 0 < solution.goals[name] <= optimum
 
@@ -113,21 +112,21 @@ def test_whole_pods_bound_more_tightly_than_shares_of_them():
     )
     bounding = started(mixed)
     assert bounding.relax(name, PLENTY) == 3
-    bound, solution = bounding.by_columns(name, time.monotonic() + PLENTY)
+    bound, solution = bounding.by_columns(name, Deadline.after(PLENTY))
     assert bound == 2
     assert solution.goals[name] == 2
 
 
 def test_without_a_solution_to_start_from_there_are_no_columns():
     model = round_model(cluster(node("n"), pod("p")))
-    assert Bounding(model, OPTIONS).by_columns(tiers.scheduled(0), time.monotonic() + PLENTY) == (None, None)
+    assert Bounding(model, OPTIONS).by_columns(tiers.scheduled(0), Deadline.after(PLENTY)) == (None, None)
 
 
 def test_a_solution_of_columns_satisfies_the_model():
     model = round_model(snapshot_of(packing(4, 4, 2, 1.0, 1)))
     name = tiers.scheduled(1)
     bounding = started(model)
-    _, solution = bounding.by_columns(name, time.monotonic() + PLENTY)
+    _, solution = bounding.by_columns(name, Deadline.after(PLENTY))
     counts = np.zeros(len(model.rows.low), dtype=np.int64)
     for key, count in solution.counts.items():
         counts[model.context.counts[key].index] = count
@@ -144,7 +143,7 @@ def test_a_linear_solver_that_breaks_down_bounds_nothing(monkeypatch):
     model = round_model(cluster(node("n", cpu="1"), pod("p").req(cpu="600m").times(3)))
     bounding = started(model)
     assert bounding.relax(tiers.scheduled(0), PLENTY) is None
-    assert bounding.by_columns(tiers.scheduled(0), time.monotonic() + PLENTY)[0] is None
+    assert bounding.by_columns(tiers.scheduled(0), Deadline.after(PLENTY))[0] is None
 
 
 def test_a_bound_of_nothing_is_a_bound():
@@ -159,6 +158,6 @@ def test_a_bound_of_nothing_is_a_bound():
     model.fix(tiers.scheduled(0), 1)
     name = tiers.evicted(0, -1)
     assert model.complete({(0, 0): 1}, {0: 1}, [name], PLENTY) is Completion.COMPLETE
-    bound, found = Bounding(model, OPTIONS).by_columns(name, time.monotonic() + PLENTY)
+    bound, found = Bounding(model, OPTIONS).by_columns(name, Deadline.after(PLENTY))
     assert bound == 0
     assert found.goals[name] == 0

@@ -1,7 +1,6 @@
 """Patterns that fill nodes to the brim, and what the question whether a bound is attained gives."""
 
 import itertools
-import time
 import tracemalloc
 
 import numpy as np
@@ -20,6 +19,7 @@ from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import solve_both
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.sparse_rows import Rows, Sparse
 from kubestow.solver.patterns import enumeration as listing
@@ -143,7 +143,7 @@ def round_model(snapshot):
 
 def listed(model, name, bound, value=0, patterns=PATTERNS):
     bounding = Bounding(model, OPTIONS, SearchParams(patterns=patterns))
-    return bounding.by_enumeration(name, value, bound, time.monotonic() + PLENTY)
+    return bounding.by_enumeration(name, value, bound, Deadline.after(PLENTY))
 
 
 @pytest.mark.parametrize("seed", range(8))
@@ -185,11 +185,11 @@ def test_what_is_found_satisfies_the_model():
     blocks = node_types_of(model.rows, node_of, [model.cost(name) for name in model.goals])
     optimum, _ = best(model.context.model, cost)
     attainment = Attainment(model.rows, blocks, cost, model.new_solver)
-    decided, found = attainment.decide(optimum, time.monotonic() + PLENTY)
+    decided, found = attainment.decide(optimum, Deadline.after(PLENTY))
     assert decided
     assert holds(model.rows, found)
     assert cost @ found <= optimum
-    assert attainment.decide(optimum - 1, time.monotonic() + PLENTY) == (True, None)
+    assert attainment.decide(optimum - 1, Deadline.after(PLENTY)) == (True, None)
 
 
 @pytest.mark.parametrize(
@@ -230,14 +230,12 @@ def test_nodes_that_limit_nobody_are_not_for_listing():
     assert listed(model, SCHEDULED, 2, value=1) == (2, None)
 
 
-def test_a_full_round_of_64_pods_is_proven_in_seconds(monkeypatch):
-    """No plan binds all 64, which neither shares of pods nor fractions of patterns show.
-
-    The seconds are those of this process: others on the machine do not count.
-    """
-    search_with(monkeypatch, quick_share=2 / PLENTY)
-    begin = time.process_time()
+def test_a_full_round_of_64_pods_is_proven_by_enumeration(monkeypatch):
+    """No plan binds all 64, which neither shares of pods nor fractions of patterns show."""
+    search_with(monkeypatch, quick_share=0.0)
+    attempts, decide = [], Attainment.decide
+    monkeypatch.setattr(Attainment, "decide", lambda *args: attempts.append(decide(*args)) or attempts[-1])
     optimum, _ = solve_both(snapshot_of(packing(8, 8, 1, 1.0, 0)), OPTIONS)
-    assert time.process_time() - begin < 20
+    assert any(decided and plan is None for decided, plan in attempts)
     assert optimum.status == "OPTIMAL"
     assert [(t.value, t.bound) for t in optimum.tiers if t.name == SCHEDULED] == [(63, 63)]

@@ -1,6 +1,5 @@
 """Plans to start from: admissible, and what each is good for."""
 
-import time
 from random import Random
 
 import pytest
@@ -13,6 +12,7 @@ from kubestow.framework.state.moves import Bind, Leave, Mark, bound_nodes
 from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.ordering.decoding import complete
 from kubestow.solver.plans.apply import new_allocations
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -38,7 +38,7 @@ def faults(problem, outcome):
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
 def test_smallest_first_is_admissible(make):
     problem = build_problem(build_cluster(make()))
-    assert faults(problem, smallest_first(problem, time.monotonic() + LATER).outcome) == []
+    assert faults(problem, smallest_first(problem, Deadline.after(LATER)).outcome) == []
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
@@ -118,7 +118,7 @@ def test_small_pods_leave_large_ones_out_where_that_places_more():
     snapshot = cluster(node("a", cpu="4"), pod("large").req(cpu="4"), pod("small").req(cpu="1").times(4))
     problem = build_problem(build_cluster(snapshot))
     assert len(complete(problem, ()).outcome.placed) == 1
-    assert len(smallest_first(problem, time.monotonic() + LATER).outcome.placed) == 4
+    assert len(smallest_first(problem, Deadline.after(LATER)).outcome.placed) == 4
 
 
 def test_higher_priorities_come_first_however_large():
@@ -126,10 +126,10 @@ def test_higher_priorities_come_first_however_large():
         node("a", cpu="4"), pod("large").req(cpu="4").priority(10), pod("small").req(cpu="1").times(4)
     )
     problem = build_problem(build_cluster(snapshot))
-    values = valuate(problem.cluster, smallest_first(problem, time.monotonic() + LATER).outcome).by_name()
+    values = valuate(problem.cluster, smallest_first(problem, Deadline.after(LATER)).outcome).by_name()
     assert values["scheduled[priority=10]"] == 1
 
 
 def test_a_start_ends_when_its_time_is_over():
     problem = build_problem(build_cluster(ROUNDS["pods that only need room"]()))
-    assert smallest_first(problem, time.monotonic() - 1).outcome.placed == {}
+    assert smallest_first(problem, Deadline.after(-1)).outcome.placed == {}

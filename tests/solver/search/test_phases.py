@@ -1,7 +1,6 @@
 """Phases one at a time on a tiny round, and the order of all of them."""
 
 import re
-import time
 from pathlib import Path
 
 import pytest
@@ -11,6 +10,7 @@ from support.proof import OPTIONS
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
+from kubestow.solver.deadline import Deadline, monotonic
 from kubestow.solver.lns.params import LnsParams
 from kubestow.solver.ordering.decoding import complete
 from kubestow.solver.search import phases
@@ -41,7 +41,7 @@ def run_of(large, **changes):
     given = {"small_model": size, "few_nodes": 0, "decode_seconds": 0.0, "decode_factor": 0.0, "lns": LNS}
     params = SearchParams(**given | changes)
     problem = build_problem(build_cluster(CROWDED))
-    state = SearchState(problem, OPTIONS, params, None, time.monotonic())
+    state = SearchState(problem, OPTIONS, params, None, monotonic())
     state.offer(*complete(problem, ()))
     names = [tier.name for tier in state.incumbent.valuation.tiers]
     first = names.index(SCHEDULED)
@@ -94,7 +94,7 @@ def test_what_a_phase_leaves(phase, told, changes, left, large):
 def test_a_run_whose_share_of_the_time_is_over_is_not_done():
     """What is left of the round's time is for another run of the tier."""
     run = run_of(large=True)
-    run.until = time.monotonic()
+    run.until = Deadline.after(0)
     assert not run.open()
     assert not run.done()
     run.state.end()

@@ -1,7 +1,5 @@
 """The best moves of tiny rounds are those of an exhaustive search, and so is every point of the front."""
 
-import time
-
 import pytest
 from ortools.sat.python import cp_model
 from support.move_rounds import moves_round
@@ -15,6 +13,7 @@ from kubestow.planners.disruption.rebalance.packing import Packing
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.disruption.rebalance.sums import MoveSums
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
 
 OPTIONS = SolveOptions(time_limit=60, workers=1)
@@ -83,7 +82,7 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
     search = MoveSearch(problem, OPTIONS)
     search.run()
     search.state.decisions = search.state.params.small_model + 1
-    points = front(problem, search, [search.state.incumbent.best], OPTIONS, time.monotonic() + 60)
+    points = front(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
     for point in points:
         first, best = point.tiers[0], exhaustive(snapshot, wishes, point.max_moves)[0]
         bound = -first.bound if first.sense == "max" else first.bound
@@ -110,7 +109,7 @@ def test_sums_and_patterns_bound_every_plan(goal, seed):
     sums = MoveSums(problem)
     packing = Packing(problem, sums)
     packing.see(search.state.best_end.node_of.tolist())
-    assert packing.tighten(time.monotonic() + 60)
+    assert packing.tighten(Deadline.after(60))
     held, told = [], []
     for tier in best.valuation.tiers:
         bound = sums.bound(tier.name, held, cp_model.CpSolver())
