@@ -20,8 +20,8 @@ from ..models.errors import Unreplayed, is_interrupt
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import unwatched
+from .backends.interrupts import run_to_the_end
 from .deadline import monotonic
-from .model.interrupts import run_to_the_end
 from .options import ProgressCallback, SolveOptions
 from .ordering.honouring import honoured_first
 from .plans.document import build_plan

@@ -1,5 +1,6 @@
 """The house: which way imports point, and that nothing goes round in a circle (docs/architecture.md)."""
 
+import re
 import subprocess
 import sys
 
@@ -84,10 +85,27 @@ def test_no_rooms_import_each_other_in_a_circle():
     assert circles(rooms(ARROWS)) == []
 
 
-def test_cp_sat_is_made_in_one_place():
-    """A solver that is made elsewhere would take Ctrl-C away from all that comes after it."""
-    named = [name for name in modules() if "CpSolver()" in file_of(name).read_text(encoding="utf-8")]
-    assert named == ["solver.model.cp_solver"]
+@pytest.mark.parametrize(
+    "pattern, owners",
+    [
+        (r"CpSolver\(|best_objective_bound|SolutionCallback", ["solver.backends.cpsat"]),
+        (
+            r"\b_?solver\.solve\(.*model|cp_model\.(OPTIMAL|FEASIBLE|INFEASIBLE|UNKNOWN)",
+            ["planners.check.booleans.model", "solver.backends.cpsat"],
+        ),
+    ],
+)
+def test_only_the_backends_and_the_independent_checker_run_solvers(pattern, owners):
+    assert matching(pattern) == owners
+
+
+def test_searches_read_one_clock():
+    readers = matching(r"time(\.| import )(monotonic|perf_counter|time)\b")
+    assert [name for name in readers if name.startswith(("solver.", "planners."))] == ["solver.deadline"]
+
+
+def matching(pattern):
+    return sorted(name for name in modules() if re.search(pattern, file_of(name).read_text(encoding="utf-8")))
 
 
 def test_every_file_at_the_root_is_under_the_rule():
@@ -134,7 +152,7 @@ def test_a_check_meets_no_encoder_and_one_solver(module):
     behind = reachable(ARROWS, module) | {module}
     assert not {m for m in behind if m.startswith("encoders")}
     asking = {m for m in behind if any(n.startswith("ortools") for n in imported(file_of(m)))}
-    assert {m for m in asking if not m.startswith("planners.check.booleans")} <= {"solver.model.cp_solver"}
+    assert {m for m in asking if not m.startswith("planners.check.booleans")} <= {"solver.backends.cpsat"}
 
 
 def test_a_check_of_sums_loads_no_solver():

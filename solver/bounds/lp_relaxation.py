@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
+from ..backends.lp import attempted
 from ..model.sparse_rows import Rows, Sparse
-from .lp import attempted
 from .safe_bounds import least, limits, reduced_costs, sum_below, usable
 
 if TYPE_CHECKING:

@@ -25,10 +25,9 @@ from .master import Master
 from .pricing import Column, Pricing
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
-    from ortools.sat.python import cp_model
-
+    from ..backends import cpsat
     from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
     from ..model.sparse_rows import Ints
@@ -65,7 +64,7 @@ class Columns:
         round_: TypeRound,
         patterns: Sequence[list[DevicePattern]],
         relaxed: Relaxed,
-        new_solver: Callable[[float], cp_model.CpSolver],
+        new_solver: cpsat.SolverFactory,
         workers: int,
         params: ColumnParams,
     ) -> None:
@@ -91,7 +90,7 @@ class Columns:
         self._stopped = False
 
     def _models(
-        self, patterns: Sequence[list[DevicePattern]], new_solver: Callable[[float], cp_model.CpSolver]
+        self, patterns: Sequence[list[DevicePattern]], new_solver: cpsat.SolverFactory
     ) -> list[Pricing]:
         types = zip(self._round.types, patterns, strict=True)
         return [Pricing(self._round, kind, mine, new_solver) for kind, mine in types]

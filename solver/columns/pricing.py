@@ -11,24 +11,21 @@ in every order.
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import add_at_most
+from ..backends import cpsat
 from .device_patterns import number_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern, Pattern
     from .round import LikeNodes, TypeRound
-
-# Gains are below 2**41 and pods of a node some hundreds: the float of a bound is off by less than this.
-ROUNDING = 0.5
 
 
 class Column(NamedTuple):
@@ -54,7 +51,7 @@ class Pricing:
         round_: TypeRound,
         kind: LikeNodes,
         patterns: Sequence[DevicePattern],
-        new_solver: Callable[[float], cp_model.CpSolver],
+        new_solver: cpsat.SolverFactory,
     ) -> None:
         self._new_solver, self._patterns = new_solver, patterns
         self._model = model = cp_model.CpModel()
@@ -120,14 +117,16 @@ class Pricing:
         # patterns make its linear relaxation tight: cuts and branching on it prove most, probing costs more
         solver.parameters.linearization_level = 2
         solver.parameters.cp_model_probing_level = 0
-        met = _Met()
-        status = solver.solve(self._model, met)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        found: list[Ints] = []
+        result = cpsat.solve(
+            solver,
+            self._model,
+            if_infeasible="no_solution",
+            on_solution=lambda best: found.append(cpsat.values(best)),
+        )
+        if not result.found:
             return None, []
-        found = [*met.solutions[:-1], list(solver.response_proto.solution)]
-        # a whole number, told as a float that may be a little below it: 1048575.9999999999 for 1048576
-        bound = math.floor(solver.best_objective_bound + ROUNDING)
-        return bound, [self._read(values) for values in found]
+        return result.bound, [self._read(values.tolist()) for values in (*found[:-1], cpsat.values(solver))]
 
     def _read(self, values: list[int]) -> Column:
         pods = np.zeros(len(self._most), dtype=np.int64)
@@ -135,15 +134,3 @@ class Pricing:
         taken = values[len(self.classes) :][: len(self._patterns)]
         devices = ((p.units, p.shares) for p, n in zip(self._patterns, taken, strict=True) for _ in range(n))
         return Column(pods, tuple(devices))
-
-
-class _Met(cp_model.CpSolverSolutionCallback):
-    """Keeps every solution."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.solutions: list[list[int]] = []
-
-    def on_solution_callback(self) -> None:
-        """Keep one."""
-        self.solutions.append(list(self.response_proto.solution))

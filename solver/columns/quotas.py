@@ -18,15 +18,14 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import numpy as np
-from ortools.sat.python import cp_model
 
 from ...encoders.context import Context
 from ...encoders.topology_spread import add_skews, spread_groups
 from ...framework.rules.spread import hard_constraints
-from ..model.interrupts import run_or_leave
+from ..backends import cpsat
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ...encoders.problem import PodClass, Problem
     from ...framework.index.cluster import Cluster
@@ -66,7 +65,7 @@ def spread_out(
     problem: Problem,
     slots: Slots,
     weights: Ints,
-    new_solver: Callable[[float], cp_model.CpSolver],
+    new_solver: cpsat.SolverFactory,
     until: Deadline,
 ) -> Quotas | None:
     """Choose quotas; None where no coarse constraint ties the pods, or where none are found in time.
@@ -94,8 +93,7 @@ def spread_out(
         sum(w * context.placed([cls]).expression() for w, cls in zip(worth, classes, strict=True))
     )
     solver = new_solver(max(until.remaining, 0.01))
-    status = run_or_leave(lambda: solver.solve(context.model), solver.stop_search)
-    if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+    if not cpsat.solve(solver, context.model, if_infeasible="no_solution").found:
         return None
     left = np.zeros((len(classes), len(first)), dtype=np.int64)
     for (index, node), variable in context.counts.items():

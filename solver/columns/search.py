@@ -25,11 +25,10 @@ from .reading import type_round
 from .type_relaxation import TypeRelaxation
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-
-    from ortools.sat.python import cp_model
+    from collections.abc import Iterator, Mapping
 
     from ...encoders.problem import Problem
+    from ..backends import cpsat
     from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .dive import Filled
@@ -99,7 +98,7 @@ class ColumnSearch:
     def plan(
         self,
         known: Mapping[int, int],
-        new_solver: Callable[[float], cp_model.CpSolver],
+        new_solver: cpsat.SolverFactory,
         workers: int,
         seed: int,
         until: Deadline,

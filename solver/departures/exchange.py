@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from ortools.sat.python import cp_model
 
-from ..model.interrupts import run_or_leave
+from ..backends import cpsat
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -93,8 +93,7 @@ class Exchange:
             + int(self._departures.params.penalty) * cp_model.LinearExpr.sum(excess)
         )
         solver = self._new_solver()
-        status = run_or_leave(lambda: solver.solve(model), solver.stop_search)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
             return
         cost = round(solver.objective_value)
         if self.cost is None or cost <= self.cost:

@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ..backends.lp import Glop
 from ..bounds.boxstep import Box
-from ..bounds.lp import Glop
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

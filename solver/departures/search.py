@@ -24,11 +24,12 @@ from .params import DEFAULT
 from .plan import Layout
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ortools.sat.python import cp_model
 
     from ...encoders.problem import Problem
+    from ..backends import cpsat
     from ..deadline import Deadline
     from ..refill.blueprint import Sides
     from .columns import Departures
@@ -48,7 +49,7 @@ class Departing:
 
     problem: Problem
     seed: int
-    new_solver: Callable[[float], cp_model.CpSolver]
+    new_solver: cpsat.SolverFactory
     params: DepartureParams = DEFAULT
     _known: tuple[tuple[tuple[str, int], ...], Departures | None] | None = field(default=None, init=False)
 

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
-from ortools.sat.python import cp_model
 
+from ..backends import cpsat
 from ..model.round_model import Completion
 from ..model.sparse_rows import Sparse, entries, extremes
 from ..patterns.recombination import RecombinationAttempt
@@ -26,6 +26,8 @@ from .params import DEFAULT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Mapping, Sequence
+
+    from ortools.sat.python import cp_model
 
     from ..deadline import Deadline
     from ..model.round_model import RoundModel
@@ -60,11 +62,8 @@ class _Step:
 
     def search(self) -> StepResult:
         """Search the submodel, within the solver's limits."""
-        status = self.solver.solve(self.submodel.model)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-            return StepResult(None)
-        found = np.array(list(self.solver.response_proto.solution), dtype=np.int64)
-        return StepResult(found, status == cp_model.OPTIMAL)
+        result = cpsat.solve(self.solver, self.submodel.model, if_infeasible="no_solution")
+        return StepResult(cpsat.values(self.solver) if result.found else None, result.optimal)
 
 
 class LargeNeighbourhoodSearch:

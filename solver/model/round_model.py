@@ -14,22 +14,22 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
-from ortools.sat.python import cp_model
 
 from ...encoders import Context, Problem, encode
 from ...encoders.devices.variables import device_variables
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
+from ..backends import cpsat
 from ..deadline import monotonic
-from .cp_solver import cp_solver
-from .interrupts import run_interruptibly, run_or_leave
 from .sparse_rows import Rows, rows_of
 from .submodel import Submodels
 from .variable_index import VariableIndex
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from ortools.sat.python import cp_model
 
     from ..options import SolveOptions
     from .component import Component
@@ -201,10 +201,10 @@ class RoundModel:
             submodel.aim(self.sum_of(names))
             solver = self.new_solver(min(seconds, max(1.0, COMPLETING * seconds)))
             solver.parameters.num_workers = 1
-            status = run_or_leave(lambda: solver.solve(submodel.model), solver.stop_search)
-            if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-                return Completion.REFUSED if status == cp_model.INFEASIBLE else Completion.OUT_OF_TIME
-            submodels.move(submodel.variables, np.array(list(solver.response_proto.solution), dtype=np.int64))
+            result = cpsat.solve(solver, submodel.model, if_infeasible="proof")
+            if not result.found:
+                return Completion.REFUSED if result.infeasible else Completion.OUT_OF_TIME
+            submodels.move(submodel.variables, cpsat.values(solver))
         if len(submodels.broken()):
             return Completion.REFUSED
         self.values = submodels.x.copy()
@@ -240,22 +240,18 @@ class RoundModel:
             model.proto.solution_hint.values.extend(self.values.tolist())
         solver = self.new_solver(seconds)
         solver.parameters.num_workers = workers or self.options.workers
-        callback = _Watch(
-            lambda objective, bound: watch(sum_of.first_value(objective), sum_of.first_bound(bound))
+
+        def report(best: cpsat.Incumbent) -> None:
+            watch(sum_of.first_value(best.objective_value), sum_of.first_bound(best.bound))
+
+        result = cpsat.solve(
+            solver, model, if_infeasible="proof", if_interrupted="return", on_solution=report
         )
-        status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
-        if status == cp_model.MODEL_INVALID:
+        if result.invalid:
             raise InternalError(f"invalid model: {model.validate()}")
-        if status == cp_model.INFEASIBLE:
-            return SearchResult(None, None, optimal=False, infeasible=True, interrupted=interrupted)
-        if status == cp_model.UNKNOWN:
-            # its best_objective_bound is 0.0 where presolve did not finish: no bound at all
-            return SearchResult(None, None, optimal=False, infeasible=False, interrupted=interrupted)
-        bound = sum_of.first_bound(solver.best_objective_bound)
-        solution = self._read(solver)
-        return SearchResult(
-            solution, bound, status == cp_model.OPTIMAL, infeasible=False, interrupted=interrupted
-        )
+        solution = self.solution(cpsat.values(solver)) if result.found else None
+        bound = None if result.bound is None else sum_of.first_bound(result.bound)
+        return SearchResult(solution, bound, result.optimal, result.infeasible, result.interrupted)
 
     @cached_property
     def variable_index(self) -> VariableIndex:
@@ -266,24 +262,9 @@ class RoundModel:
         """Read a solution from the values of all variables."""
         return self.variable_index.solution(values)
 
-    def _read(self, solver: cp_model.CpSolver) -> Solution:
-        return self.solution(np.array(list(solver.response_proto.solution), dtype=np.int64))
-
     def new_solver(self, seconds: float) -> cp_model.CpSolver:
         """Make a solver with the settings that keep rows and hints (docs/dependencies.md)."""
-        return new_solver(self.options, seconds)
-
-
-def new_solver(options: SolveOptions, seconds: float) -> cp_model.CpSolver:
-    """Make a solver with the settings that keep rows and hints (docs/dependencies.md)."""
-    solver = cp_solver(workers=options.workers, seed=options.seed)
-    parameters = solver.parameters
-    parameters.max_time_in_seconds = max(seconds, 0.01)
-    parameters.presolve_inclusion_work_limit = 0
-    parameters.symmetry_level = 0
-    if options.workers == 1:
-        parameters.max_deterministic_time = max(seconds, 0.01)
-    return solver
+        return cpsat.new_solver(self.options, seconds)
 
 
 class WeightedSum:
@@ -303,11 +284,9 @@ class WeightedSum:
         """Value of the first tier in a solution whose sum is `total` (an integer, given as a float)."""
         return self._signed((round(total) - self._rest_low) // self.weights[0])
 
-    def first_bound(self, lower: float) -> int:
+    def first_bound(self, lower: int) -> int:
         """Bound of the first tier, given a lower bound of the sum, rounded towards the weaker bound."""
-        # the sum is an integer, so is CP-SAT's bound of it; a tiny float error must not round it inward
-        total = math.ceil(lower - 1e-3)
-        bound = -((self._rest_high - total) // self.weights[0])
+        bound = -((self._rest_high - lower) // self.weights[0])
         low, high = _cost_range(self.first)
         return self._signed(min(max(bound, low), high))
 
@@ -351,15 +330,3 @@ def _cost_range(goal: Goal) -> tuple[int, int]:
     """Least and largest value of a tier as a cost to minimise."""
     low, high = goal.low, goal.high
     return (low, high) if goal.sense == "min" else (-high, -low)
-
-
-class _Watch(cp_model.CpSolverSolutionCallback):
-    """Reports each improving solution."""
-
-    def __init__(self, report: Callable[[float, float], None]) -> None:
-        super().__init__()
-        self._report = report
-
-    def on_solution_callback(self) -> None:
-        """Pass objective and bound on."""
-        self._report(self.objective_value, self.best_objective_bound)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from ortools.sat.python import cp_model
 
-from ..model.interrupts import run_or_leave
+from ..backends import cpsat
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -48,8 +48,7 @@ def exact_cover(
         terms = [variables[k] for k in some.tolist()]
         model.add(cp_model.LinearExpr.weighted_sum(terms, column[some].tolist()) == wanted)
     solver = new_solver()
-    status = run_or_leave(lambda: solver.solve(model), solver.stop_search)
-    if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+    if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
         return None
     return [
         [pattern for pattern, often in zip(known, mine, strict=True) for _ in range(solver.value(often))]

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ..bounds.lp import Glop
+from ..backends.lp import Glop
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -22,14 +22,14 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...models import tiers
-from ..model.interrupts import run_or_leave
+from ..backends import cpsat
 from .covering import Covering, Relaxation, prove
 from .dive import dive
 from .params import DEFAULT
 from .pool import maximal_patterns
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Bools, Ints
@@ -66,7 +66,7 @@ class NodeCount:
 
     problem: Problem
     seed: int
-    new_solver: Callable[[float], cp_model.CpSolver]
+    new_solver: cpsat.SolverFactory
     params: PackingParams = DEFAULT
     _pools: dict[int, tuple[Ints, Counts] | None] = field(default_factory=dict, init=False)
     _relaxations: dict[int, Relaxation] = field(default_factory=dict, init=False)
@@ -176,11 +176,9 @@ class NodeCount:
         # a tree over the LP decides it: probing costs more than it gives
         solver.parameters.linearization_level = 2
         solver.parameters.cp_model_probing_level = 0
-        status = run_or_leave(lambda: solver.solve(model), solver.stop_search)
-        if status == cp_model.INFEASIBLE:
-            return Answer(Verdict.REFUTED)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-            return Answer(Verdict.OPEN)
+        result = cpsat.solve(solver, model, if_infeasible="proof")
+        if not result.found:
+            return Answer(Verdict.REFUTED if result.infeasible else Verdict.OPEN)
         every = [p for p, variable in enumerate(taken) for _ in range(solver.value(variable))]
         return Answer(Verdict.ATTAINED, self._counts(chosen, covering, every))
 

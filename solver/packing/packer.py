@@ -25,11 +25,12 @@ from .cover import exact_cover
 from .params import DEFAULT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ortools.sat.python import cp_model
 
     from ...framework.vocabulary.arrays import Ints
+    from ..backends import cpsat
     from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
     from .params import PackingParams
@@ -55,7 +56,7 @@ class Packer:
         self,
         side: Side,
         seed: Sequence[int],
-        new_solver: Callable[[float], cp_model.CpSolver],
+        new_solver: cpsat.SolverFactory,
         params: PackingParams = DEFAULT,
     ) -> None:
         self._side, self._params, self._new_solver = side, params, new_solver

@@ -9,7 +9,6 @@ stricter than they are for some orders, and so are the limits of each side: what
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -17,11 +16,11 @@ from ortools.sat.python import cp_model
 
 from ...encoders.topology_spread import spread_groups
 from ...framework.rules.spread import hard_constraints
+from ..backends import cpsat
 from ..bounds.summed import SummedModel
-from ..model.interrupts import run_or_leave
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ...encoders.problem import Problem
     from ...encoders.topology_spread import SpreadGroup
@@ -53,7 +52,7 @@ def quotas(
     sides: Sides,
     held: Sequence[tuple[str, int]],
     names: Sequence[str],
-    new_solver: Callable[[float], cp_model.CpSolver],
+    new_solver: cpsat.SolverFactory,
     params: PackingParams,
     until: Deadline,
 ) -> Quotas | None:
@@ -94,8 +93,7 @@ def quotas(
         solver = new_solver(seconds)
         solver.parameters.num_workers = 1
         solver.parameters.max_deterministic_time = params.quota_work
-        status = run_or_leave(partial(solver.solve, sums.model), solver.stop_search)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, sums.model, if_infeasible="no_solution").found:
             return None
         if name is not None:
             sums.hold([(name, int(solver.value(sums.goals[name].terms.expression())))])

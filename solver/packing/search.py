@@ -28,12 +28,11 @@ from .quotas import quotas
 from .side import side_of, suits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-
-    from ortools.sat.python import cp_model
+    from collections.abc import Mapping, Sequence
 
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Ints
+    from ..backends import cpsat
     from ..refill.blueprint import Sides
     from .params import PackingParams
     from .quotas import Quotas
@@ -53,7 +52,7 @@ class Packing:
 
     problem: Problem
     seed: int
-    new_solver: Callable[[float], cp_model.CpSolver]
+    new_solver: cpsat.SolverFactory
     params: PackingParams = DEFAULT
     _tries: Counter[tuple[object, ...]] = field(default_factory=Counter, init=False)
     _quotas: dict[tuple[object, ...], tuple[Quotas, float]] = field(default_factory=dict, init=False)

@@ -12,9 +12,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ortools.sat.python import cp_model
 from ortools.util.python.solve_interrupter import SolveInterrupter
 
+from ..backends import cpsat
 from ..bounds.lp_relaxation import linear
 from .enumeration import knapsacks, patterns_within
 from .integer_master import IntegerMaster
@@ -22,7 +22,7 @@ from .params import DEFAULT
 from .slack_bounds import SlackBounds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from ortools.sat.python import cp_model
 
     from ..deadline import Deadline
     from ..model.sparse_rows import Ints, Rows
@@ -46,7 +46,7 @@ class Attainment:
         rows: Rows,
         blocks: NodeTypes,
         cost: Ints,
-        new_solver: Callable[[float], cp_model.CpSolver],
+        new_solver: cpsat.SolverFactory,
         params: PatternParams = DEFAULT,
     ) -> None:
         self._params = params
@@ -91,10 +91,10 @@ class Attainment:
         self._solver.parameters.cp_model_probing_level = 0
         if self._stopped or until.expired:
             return False, None
-        status = self._solver.solve(master.model)
-        if status in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        result = cpsat.solve(self._solver, master.model, if_infeasible="proof")
+        if result.found:
             return True, master.read(self._solver, len(self._cost))
-        return status == cp_model.INFEASIBLE, None
+        return result.infeasible, None
 
     def _patterns(self, slack: SlackBounds, until: Deadline) -> list[list[Ints]] | None:
         """List the patterns of each type; None where that cannot be done, or not in time."""

@@ -34,16 +34,14 @@ from .pricing import Pricing
 from .restricted_master import Prices, RestrictedMaster
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ortools.sat.python import cp_model
 
+    from ..backends import cpsat
     from ..bounds.safe_bounds import Floats
     from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeType, NodeTypes
     from .params import PatternParams
 
-    NewSolver = Callable[[float], cp_model.CpSolver]
 
 # Costs of patterns are multiples of 1 / SCALE.
 SCALE = 2**20
@@ -99,7 +97,7 @@ class ColumnGeneration:
         blocks: NodeTypes,
         patterns: Patterns,
         cost: Ints,
-        new_solver: NewSolver,
+        new_solver: cpsat.SolverFactory,
         params: PatternParams = DEFAULT,
     ) -> None:
         self._params = params

@@ -16,6 +16,7 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import add_row
+from ..backends import cpsat
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -102,7 +103,7 @@ class IntegerMaster:
         """Find what costs least, starting from a solution of the whole model; None where time ran out."""
         self.hint(values)
         self.model.minimize(self.total)
-        if solver.solve(self.model) not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, self.model, if_infeasible="no_solution").found:
             return None
         return self.read(solver, len(values))
 

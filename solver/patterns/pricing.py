@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING
 
 import numpy as np
 from ortools.sat.python import cp_model
 
 from ...models.errors import InternalError
+from ..backends import cpsat
 from ..model.submodel import Submodels
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeType
 
@@ -21,7 +19,7 @@ if TYPE_CHECKING:
 class Pricing:
     """What may stand on one node of a type, as a model of its own."""
 
-    def __init__(self, rows: Rows, kind: NodeType, new_solver: Callable[[float], cp_model.CpSolver]) -> None:
+    def __init__(self, rows: Rows, kind: NodeType, new_solver: cpsat.SolverFactory) -> None:
         self.kind = kind
         self._new_solver = new_solver
         submodel = Submodels(rows.subset(kind.local), np.zeros_like(rows.low)).extract(kind.first)
@@ -52,22 +50,11 @@ class Pricing:
         self._solver = solver = self._new_solver(seconds)
         solver.parameters.num_workers = threads
         solver.parameters.relative_gap_limit = gap
-        met = _Met()
-        status = solver.solve(self._model, met)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-            return None, []
-        last = np.array(list(solver.response_proto.solution), dtype=np.int64)
-        bound = math.floor(solver.best_objective_bound)
-        return bound, [*met.patterns, last]
-
-
-class _Met(cp_model.CpSolverSolutionCallback):
-    """Keeps every solution."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.patterns: list[Ints] = []
-
-    def on_solution_callback(self) -> None:
-        """Keep one."""
-        self.patterns.append(np.array(list(self.response_proto.solution), dtype=np.int64))
+        found: list[Ints] = []
+        result = cpsat.solve(
+            solver,
+            self._model,
+            if_infeasible="no_solution",
+            on_solution=lambda best: found.append(cpsat.values(best)),
+        )
+        return result.bound, [*found, cpsat.values(solver)] if result.found else []

@@ -21,8 +21,9 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ..backends import cpsat
     from ..model.sparse_rows import Ints, Rows
-    from .column_generation import NewSolver, Patterns
+    from .column_generation import Patterns
     from .node_types import NodeTypes
     from .params import PatternParams
 
@@ -69,7 +70,7 @@ class Recombination:
         rows: Rows,
         blocks: NodeTypes,
         patterns: Patterns,
-        new_solver: NewSolver,
+        new_solver: cpsat.SolverFactory,
         params: PatternParams = DEFAULT,
     ) -> None:
         self._params = params

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..bounds.lp import Glop
+from ..backends.lp import Glop
 from ..bounds.safe_bounds import limits
 
 if TYPE_CHECKING:

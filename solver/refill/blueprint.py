@@ -10,22 +10,22 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
-from ortools.sat.python import cp_model
 
 from ...encoders import ENCODERS
 from ...encoders.topology_spread import spread_groups
 from ...framework.rules.groups import groups
 from ...framework.rules.spread import hard_constraints
 from ...framework.vocabulary import names
+from ..backends import cpsat
 from ..bounds.summed import SummedModel
-from ..model.interrupts import run_or_leave
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
+
+    from ortools.sat.python import cp_model
 
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Bools, Ints
@@ -123,7 +123,7 @@ def blueprint(
     held: Sequence[tuple[str, int]],
     better: Mapping[str, int],
     slack: int,
-    new_solver: Callable[[float], cp_model.CpSolver],
+    new_solver: cpsat.SolverFactory,
     params: RefillParams,
 ) -> Blueprint | None:
     """Decide by sums who comes where and who leaves; None where no solution was found that is better.
@@ -157,8 +157,7 @@ def blueprint(
     for name in [name for name in better if name in sums.goals]:
         sums.model.minimize(sums.goals[name].terms.expression())
         solver = _limited(new_solver, params)
-        status = run_or_leave(partial(solver.solve, sums.model), solver.stop_search)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, sums.model, if_infeasible="no_solution").found:
             return None
         values[name] = int(solver.value(sums.goals[name].terms.expression()))
         sums.hold([(name, values[name])])
@@ -174,7 +173,7 @@ def blueprint(
 def _roomiest(
     sums: SummedModel,
     known: cp_model.CpSolver,
-    new_solver: Callable[[float], cp_model.CpSolver],
+    new_solver: cpsat.SolverFactory,
     params: RefillParams,
 ) -> cp_model.CpSolver | None:
     """Find a solution that leaves most room, from one that is known; None where it takes too long."""
@@ -185,11 +184,10 @@ def _roomiest(
         )
     model.maximize(sums.slack)
     solver = _limited(new_solver, params)
-    status = run_or_leave(partial(solver.solve, model), solver.stop_search)
-    return solver if status in (cp_model.OPTIMAL, cp_model.FEASIBLE) else None
+    return solver if cpsat.solve(solver, model, if_infeasible="no_solution").found else None
 
 
-def _limited(new_solver: Callable[[float], cp_model.CpSolver], params: RefillParams) -> cp_model.CpSolver:
+def _limited(new_solver: cpsat.SolverFactory, params: RefillParams) -> cp_model.CpSolver:
     """Make a solver with one worker that stops after the same work on every machine."""
     solver = new_solver(params.blueprint_limit)
     solver.parameters.num_workers = 1

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...models import tiers
+from ..backends.cpsat import new_solver
+from ..backends.interrupts import run_interruptibly
 from ..columns.assignment import assigned
 from ..columns.binding import bind_pods
 from ..columns.quotas import spread_out
@@ -18,8 +20,6 @@ from ..columns.search import ColumnSearch
 from ..columns.shared_devices import Evictable
 from ..columns.slots import Slots
 from ..deadline import Deadline
-from ..model.interrupts import run_interruptibly
-from ..model.round_model import new_solver
 from ..ordering.decoding import complete
 
 if TYPE_CHECKING:

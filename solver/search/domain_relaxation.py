@@ -8,11 +8,10 @@ a cut of the model by domains, which then chooses again.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
-from ortools.sat.python import cp_model
 
 from ...encoders.domains.group_types import asking
 from ...encoders.domains.master import DomainMaster, domain_masters
@@ -20,9 +19,9 @@ from ...encoders.pod_groups import classes_of
 from ...framework.measures.group_rules import broken_groups
 from ...framework.rules.groups import groups
 from ...models import tiers
+from ..backends import cpsat
+from ..backends.cpsat import cp_solver
 from ..deadline import Deadline
-from ..model.cp_solver import cp_solver
-from ..model.interrupts import run_or_leave
 from ..model.round_model import RoundModel
 from ..ordering.assignment import Assignment
 from ..ordering.components import relations_of
@@ -31,6 +30,8 @@ from .params import DEFAULT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+
+    from ortools.sat.python import cp_model
 
     from ...encoders.problem import PodClass, Problem
     from ...framework.dra.allocation import Allocation
@@ -129,10 +130,10 @@ class DomainRelaxation:
         if terms is None:
             return 0
         model.maximize(terms.expression())
-        status, solver = self._search(model, until)
-        if status == cp_model.INFEASIBLE:
+        result, solver = self._search(model, until)
+        if result.infeasible:
             return -1
-        return int(solver.value(terms.expression())) if status == cp_model.OPTIMAL else None
+        return int(solver.value(terms.expression())) if result.optimal else None
 
     def plan(self, until: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
@@ -173,8 +174,8 @@ class DomainRelaxation:
             if terms is None:
                 continue
             model.maximize(terms.expression())
-            status, solver = self._search(model, until)
-            if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+            result, solver = self._search(model, until)
+            if not result.found:
                 return None
             model.add(terms.expression() >= int(solver.value(terms.expression())))
         return master.chosen(solver)
@@ -239,21 +240,19 @@ class DomainRelaxation:
             cls, index=index, mask=np.asarray(cls.mask & nodes), limit=np.where(nodes, cls.limit, 0)
         )
 
-    def _search(
-        self, model: cp_model.CpModel, until: Deadline
-    ) -> tuple[cp_model.CpSolverStatus, cp_model.CpSolver]:
+    def _search(self, model: cp_model.CpModel, until: Deadline) -> tuple[cpsat.Result, cp_model.CpSolver]:
         """Solve a model by domains, anew with another seed whenever a try takes twice as long as the last."""
         size = max(1.0, len(model.proto.variables) / self.params.large_domain_model)
         seconds, seed = size * self.params.first_domain_try, self.options.seed
-        best: tuple[cp_model.CpSolverStatus, cp_model.CpSolver] | None = None
+        best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
             solver = self._solver(model, min(until, Deadline.after(seconds)))
             solver.parameters.random_seed = seed
-            status = run_or_leave(partial(solver.solve, model), solver.stop_search)
-            if status in (cp_model.OPTIMAL, cp_model.INFEASIBLE):
-                return status, solver
-            if best is None or _placing(status, solver) > _placing(*best):
-                best = status, solver
+            result = cpsat.solve(solver, model, if_infeasible="proof")
+            if result.optimal or result.infeasible:
+                return result, solver
+            if best is None or _placing(result, solver) > _placing(*best):
+                best = result, solver
             if until.expired:
                 return best
             seconds, seed = 2 * seconds, seed + 1
@@ -274,9 +273,9 @@ class DomainRelaxation:
         return solver
 
 
-def _placing(status: cp_model.CpSolverStatus, solver: cp_model.CpSolver) -> float:
+def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
     """Return how many pods a search places, -1 where it has found nothing."""
-    return solver.objective_value if status == cp_model.FEASIBLE else -1.0
+    return solver.objective_value if result.found else -1.0
 
 
 def _sharing(master: DomainMaster, chosen: list[tuple[int, int]]) -> list[list[tuple[int, int]]]:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ...framework.rules.belonging import victim_priorities
 from ...models import tiers
+from ..backends.cpsat import new_solver
 from ..deadline import monotonic
-from ..model.round_model import new_solver
 from ..ordering.decoding import counted
 from ..refill.blueprint import blueprint
 

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING
 from ...models import tiers
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
+from ..backends.cpsat import new_solver
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic
 from ..departures.search import Departing
 from ..lns.search import LargeNeighbourhoodSearch
-from ..model.round_model import Completion, RoundModel, new_solver
+from ..model.round_model import Completion, RoundModel
 from ..model.solution import Solution
 from ..options import Progress
 from ..ordering.decoding import assign, complete, counted, ordered, salvage

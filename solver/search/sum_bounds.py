@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...models.tiers import PREFERENCES
+from ..backends.cpsat import new_solver
+from ..backends.interrupts import run_interruptibly
 from ..bounds.summed import SummedModel
-from ..model.interrupts import run_interruptibly
-from ..model.round_model import new_solver
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..backends.interrupts import run_interruptibly
 from ..bounds.lp_relaxation import relaxed
-from ..model.interrupts import run_interruptibly
 from ..patterns.attainment import Attainment
 from ..patterns.column_generation import ColumnGeneration, Patterns
 from ..patterns.node_types import node_types_of

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING
 from ....encoders.build import build_problem
 from ....encoders.terms import Goal, Terms
 from ....models import tiers
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
-from ..provision.climb import climb
 from ..provision.master import NODES, disentangled, purchase_rows
 
 if TYPE_CHECKING:
     from ....models.progress import ProgressListener
+    from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
-    from ..provision.climb import Climbed
     from ..provision.trial import Counts
     from .round import Ask
 
@@ -44,13 +44,9 @@ class Master:
         optional = frozenset(n for nodes in self._nodes for n in nodes)
         problem = build_problem(round_.cluster, watch, round_.mobility)
         self.problem = replace(problem, optional=optional)
-        self._excluded: list[Counts] = []
+        self.excluded: list[Counts] = []
 
-    def exclude(self, counts: Counts) -> None:
-        """Exclude a purchase whose worth is known."""
-        self._excluded.append(counts)
-
-    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
+    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
         names = [*(tiers.scheduled(level) for level in self._market.levels), tiers.PRICE, tiers.MOVES]
@@ -58,12 +54,12 @@ class Master:
             model.goals.get(name) or Goal(name, "max" if name in names[:-2] else "min", Terms(), 0, 0)
             for name in names
         ]
-        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self._excluded)
+        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self.excluded)
         nodes = Terms()
         for terms in offers:
             nodes.extend(terms)
         goals.append(Goal(NODES, "min", nodes, 0, nodes.high))
-        found = climb(model.context.model, goals, self._market.options, until)
+        found = solve_lexicographic(model.context.model, goals, self._market.options, until)
         if found.solution is None:
             return found, None
         return found, tuple(found.value(Goal("", "min", terms, 0, terms.high)) for terms in offers)

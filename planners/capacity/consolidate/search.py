@@ -166,9 +166,10 @@ class Search:
         full = self._full(found)
         price = next(tier.value for tier in found.best.value.tiers if tier.name == tiers.PRICE)
         limits = {item.name: item.most for item in market.catalogue.limits}
+        minimum = {item.name: item.least for item in market.catalogue.limits}
         most = []
         for offer, least in zip(market.catalogue.offers, least_of(market, None), strict=True):
-            caps = [len(market.waiting) + movers]
+            caps = [max(len(market.waiting) + movers, minimum[offer.group])]
             caps += [n for n in (offer.stock, limits[offer.group]) if n is not None]
             if full and offer.price:
                 caps.append(max(price // offer.price, least))
@@ -187,12 +188,13 @@ class Search:
         master = Master(self._ask, most, self._watch)
         for known, tried in self._tried.items():
             if tried.proven and all(n <= k for n, k in zip(known, most, strict=True)):
-                master.exclude(known)
+                master.excluded.append(known)
         self._begin("purchase and moves as one model")
         exhaust(
             master,
             found,
             lambda: found.best.tiers,
+            lambda: found.best.at.counts,
             lambda counts: self._offer(found, BoughtRound(self._ask, counts, self._watch)).proven,
             lambda bounds: self._sharpened(found, bounds),
             self._until,

@@ -10,7 +10,6 @@ It holds of every plan that places all pods that wait.
 
 from __future__ import annotations
 
-import math
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
@@ -19,8 +18,8 @@ from ortools.sat.python import cp_model
 
 from ....encoders.build import build_problem
 from ....encoders.linear import add_at_most
-from ....solver.bounds.sums import ROUNDING
-from ....solver.model.cp_solver import cp_solver
+from ....solver.backends import cpsat
+from ....solver.backends.cpsat import cp_solver
 from ...disruption.rebalance.sums import MoveSums
 
 if TYPE_CHECKING:
@@ -59,10 +58,5 @@ def least_price(ask: Ask, most: Counts, seconds: float, watch: ProgressListener)
         if amount > 0:
             add_at_most(model, [-kind[r] for kind in kinds], numbers, list(kinds.values()), -amount)
     model.minimize(sum(kind[0] * number for kind, number in zip(kinds, numbers, strict=True)))
-    solver = cp_solver()
-    solver.parameters.max_time_in_seconds = max(min(seconds, _SECONDS), 0.1)
-    solver.parameters.num_workers = 1
-    if solver.solve(model) not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-        return None
-    kept = int(mobility.prices[mobility.kept].sum())
-    return kept + math.ceil(solver.best_objective_bound - ROUNDING)
+    bound = cpsat.solve(cp_solver(max(min(seconds, _SECONDS), 0.1)), model, if_infeasible="no_solution").bound
+    return None if bound is None else int(mobility.prices[mobility.kept].sum()) + bound

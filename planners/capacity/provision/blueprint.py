@@ -18,9 +18,9 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.bounds.lp_relaxation import point
 from ....solver.model.sparse_rows import rows_of
-from .climb import climb
 from .node_choice import NodeChoice, row
 
 if TYPE_CHECKING:
@@ -110,7 +110,9 @@ class Blueprint:
         for key, variable in on.items():
             part = relaxed[key] - math.floor(relaxed[key])
             off.add(variable, self._classes[key[0]].size, round(_FINE * (1 - 2 * part)))
-        found = climb(model, [Goal("off", "min", off, off.low, off.high)], self._market.options, until)
+        found = solve_lexicographic(
+            model, [Goal("off", "min", off, off.low, off.high)], self._market.options, until
+        )
         if found.solution is None:
             return None
         return {key: found.solution[variable.index] for key, variable in on.items()}

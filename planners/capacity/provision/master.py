@@ -25,9 +25,9 @@ from ....framework.rules.affinity import (
 )
 from ....framework.rules.spread import hard_constraints, spread_matches
 from ....models import tiers
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ....solver.plans.topology import HOSTNAME
-from .climb import climb
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.inputs.purchases import Catalogue
     from ....models.kubernetes.pod import Pod
+    from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
-    from .climb import Climbed
     from .trial import Bought, Counts, Market
 
 PRICE = "price"
@@ -66,25 +66,21 @@ class Master:
         self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in bought.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
         self.problem: Problem = replace(build_problem(cluster), optional=optional)
-        self._excluded: list[Counts] = []
+        self.excluded: list[Counts] = []
 
     @property
     def size(self) -> int:
         """Pairs of a class and a node."""
         return sum(int(cls.mask.sum()) for cls in self.problem.classes)
 
-    def exclude(self, counts: Counts) -> None:
-        """Exclude a purchase whose worth is known."""
-        self._excluded.append(counts)
-
-    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
+    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
         levels = [
             model.goals.get(tiers.scheduled(level)) or _nothing(tiers.scheduled(level))
             for level in self._market.levels
         ]
-        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self._excluded)
+        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self.excluded)
         price, nodes = Terms(), Terms()
         for terms, offer in zip(offers, self._market.catalogue.offers, strict=True):
             price.extend(terms, offer.price)
@@ -92,7 +88,7 @@ class Master:
         if self._budget is not None:
             model.context.model.add(price.expression() <= self._budget)
         goals = [*levels, _least(PRICE, price), _least(NODES, nodes)]
-        found = climb(model.context.model, goals, self._market.options, until)
+        found = solve_lexicographic(model.context.model, goals, self._market.options, until)
         if found.solution is None:
             return found, None
         return found, tuple(found.value(_least("", terms)) for terms in offers)

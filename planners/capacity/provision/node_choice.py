@@ -15,8 +15,8 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.deadline import Deadline
-from .climb import climb
 from .master import PRICE
 
 if TYPE_CHECKING:
@@ -112,7 +112,9 @@ class NodeChoice:
         goal = Terms().extend(price, len(self._market.waiting) + 1).extend(nodes)
         goals = [Goal(PRICE, "min", goal, 0, goal.high)]
         start = [plain.get(index, 0) for index in range(len(model.proto.variables))]
-        found = climb(model, goals, self._market.options, until, hint=start, gap=_GAP, work=_WORK)
+        found = solve_lexicographic(
+            model, goals, self._market.options, until, hint=start, gap=_GAP, work=_WORK
+        )
         if found.solution is None:
             return None
         return {offer: found.solution[variable.index] for (offer, _), variable in bought.items()}

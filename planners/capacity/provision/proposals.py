@@ -7,21 +7,20 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
     from ....solver.plans.objective import TierValue
-    from .climb import Climbed
     from .trial import Counts
 
 
 class Proposer(Protocol):
     """A model whose optimum bounds every purchase that is not excluded."""
 
-    def search(self, until: Deadline) -> tuple[Climbed, Counts | None]:
-        """Find the best purchase that is not excluded, with bounds of the tiers."""
-        ...
+    excluded: list[Counts]
+    """Purchases whose optimum is known, and which the model no longer admits."""
 
-    def exclude(self, counts: Counts) -> None:
-        """Exclude a purchase whose worth is known."""
+    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
+        """Find the best purchase that is not excluded, with bounds of the tiers."""
         ...
 
 
@@ -36,6 +35,7 @@ def exhaust(
     master: Proposer,
     found: Answer,
     best: Callable[[], Sequence[TierValue]],
+    purchase: Callable[[], Counts],
     offer: Callable[[Counts], bool],
     sharpened: Callable[[dict[str, int]], dict[str, int]],
     until: Deadline,
@@ -44,27 +44,29 @@ def exhaust(
 
     Parameters
     ----------
-    best : callable
-        Returns what the best answer is worth now.
+    best, purchase : callable
+        Return the incumbent's objective values and its purchase.
     offer : callable
         Tries a purchase out; tells whether its worth is proven.
     sharpened : callable
         Makes bounds of all purchases of those of the model, which hold for all but excluded ones.
     """
     while not until.expired and not found.interrupted:
-        climbed, counts = master.search(until)
-        found.interrupted |= climbed.interrupted
-        if climbed.infeasible:  # the worth of all purchases is known
-            found.bounds = values(best())
+        result, counts = master.search(until)
+        found.interrupted |= result.interrupted
+        if result.infeasible:
+            # The incumbent is feasible. Unless it was excluded, the model is too tight to prove anything.
+            if purchase() in master.excluded:
+                found.bounds = values(best())
             return
-        found.bounds = sharpened(climbed.bounds)
+        found.bounds = sharpened(result.bounds)
         if counts is None or found.bounds == values(best()):
             return
         known = offer(counts)
-        found.bounds = sharpened(climbed.bounds)
-        if found.bounds == values(best()) or not (climbed.optimal and known):
+        found.bounds = sharpened(result.bounds)
+        if found.bounds == values(best()) or not (result.optimal and known):
             return
-        master.exclude(counts)
+        master.excluded.append(counts)
 
 
 def values(best: Sequence[TierValue]) -> dict[str, int]:

@@ -254,7 +254,9 @@ class _Search:
         def offer(counts: Counts) -> bool:
             return self._offer(counts).proven
 
-        exhaust(master, self._found, self._tiers, offer, sharpened, self._until)
+        exhaust(
+            master, self._found, self._tiers, lambda: self._found.best.counts, offer, sharpened, self._until
+        )
 
     def _sharper(self, *bounds: dict[str, int]) -> dict[str, int]:
         """Return the best of several bounds of each tier, up to the first without one."""

@@ -22,17 +22,17 @@ from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
 from ....framework.vocabulary import names
 from ....models import tiers
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.bounds.lp_relaxation import relaxed
 from ....solver.model.sparse_rows import rows_of
-from .climb import climb
 from .master import NODES, PRICE
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
     from ....framework.vocabulary.arrays import Ints
+    from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
-    from .climb import Climbed
     from .sample import Sample
     from .trial import Counts, Market
 
@@ -168,7 +168,7 @@ class Sums:
         for c, _ in here:
             self.model.add(self._on[c, k] <= int(kind.takes[c]) * x)
 
-    def bounds(self, placed: Counts, until: Deadline) -> Climbed:
+    def bounds(self, placed: Counts, until: Deadline) -> LexicographicResult:
         """Bound what is placed, level by level, and the price of placing at least so much.
 
         A level of which all is placed needs no search. The price has a bound where all levels before it have
@@ -181,7 +181,7 @@ class Sums:
             else:
                 goals.append(goal)
         floor = None if goals else self._relaxed(until)
-        found = climb(self.model, [*goals, self.price, self.nodes], self._market.options, until)
+        found = solve_lexicographic(self.model, [*goals, self.price, self.nodes], self._market.options, until)
         if floor is not None:
             found.bounds[PRICE] = max(0, floor, found.bounds.get(PRICE, 0))
         return found

@@ -12,9 +12,9 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.bounds.lp_relaxation import point
 from ....solver.model.sparse_rows import rows_of
-from .climb import climb
 from .node_choice import row
 
 if TYPE_CHECKING:
@@ -141,7 +141,9 @@ def searched(
     for (c, n), variable in on.items():
         placed.add(variable, int(upper[c, n]), int(weights[c]))
     goal = Goal("placed", "max", placed, 0, int(weights @ wanted))
-    found = climb(model, [goal], options, until, hint=[int(start[key]) for key in on], work=_WORK)
+    found = solve_lexicographic(
+        model, [goal], options, until, hint=[int(start[key]) for key in on], work=_WORK
+    )
     if found.solution is None:
         return start
     counts = np.zeros_like(most)

@@ -96,7 +96,7 @@ class Booleans:
 
     def solve(self, *, few: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
         """Look for a solution with few of some things: False where there is none, None where that is open."""
-        from ....solver.model.cp_solver import cp_solver
+        from ....solver.backends.cpsat import cp_solver
 
         self.model.minimize(sum(few))
         solver = cp_solver()

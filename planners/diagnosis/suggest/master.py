@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 
 from ortools.sat.python import cp_model
 
-from ....solver.model.cp_solver import cp_solver
+from ....solver.backends import cpsat
+from ....solver.backends.cpsat import cp_solver
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -48,10 +49,10 @@ class Master:
 
     def cheapest(self) -> tuple[Step, ...] | None:
         """Return the cheapest set that is left, in the order of the menu; None where none is."""
-        status = self._solver.solve(self._model)
-        if status == cp_model.INFEASIBLE:
+        result = cpsat.solve(self._solver, self._model, if_infeasible="proof")
+        if result.infeasible:
             return None
-        assert status == cp_model.OPTIMAL
+        assert result.optimal
         return tuple(step for step, taken in self._taken.items() if self._solver.boolean_value(taken))
 
     def rule_out(self, tried: Profile, exact: Collection[str]) -> None:

@@ -16,8 +16,8 @@ from ....framework.rules.movable import WITH_NODE, WORDS
 from ....models.errors import is_interrupt
 from ....models.progress import unwatched
 from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
+from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
-from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from . import in_name_order
 from .drained import check_drained, faults_of_drain, stages_of

@@ -10,8 +10,8 @@ from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint, Rebalance, Unmovable
+from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
-from ....solver.model.interrupts import run_to_the_end
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome

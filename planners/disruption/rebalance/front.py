@@ -10,8 +10,8 @@ from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint
+from ....solver.backends.cpsat import cp_solver
 from ....solver.deadline import Deadline
-from ....solver.model.cp_solver import cp_solver
 from .decoding import outcome_of
 from .document import tiers_of
 from .search import MoveSearch

@@ -25,9 +25,9 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ....encoders.moves import leavers_of
-from ....solver.bounds.lp import attempted
-from ....solver.bounds.sums import ROUNDING
-from ....solver.model.cp_solver import cp_solver
+from ....solver.backends import cpsat
+from ....solver.backends.cpsat import cp_solver
+from ....solver.backends.lp import attempted
 from .patterns import NodeType, Pattern, Prices
 
 if TYPE_CHECKING:
@@ -166,14 +166,11 @@ class Packing:
                 sum((a // divisor) * x[c] for a, c in zip(amounts, used, strict=True)) <= room // divisor
             )
         model.maximize(sum(prices[c] * x[c] for c in used))
-        solver = cp_solver()
-        solver.parameters.max_time_in_seconds = max(min(_PRICING_LIMIT, until.remaining), 0.05)
-        status = solver.solve(model)
-        ceiling = sum(prices[c] * kind.limits[c] for c in used)
-        if status not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
-            return ceiling, None
-        worth = math.floor(solver.best_objective_bound + ROUNDING)
-        return worth, tuple((c, n) for c in used if (n := solver.value(x[c])))
+        solver = cp_solver(max(min(_PRICING_LIMIT, until.remaining), 0.05))
+        bound = cpsat.solve(solver, model, if_infeasible="no_solution").bound
+        if bound is None:
+            return sum(prices[c] * kind.limits[c] for c in used), None
+        return bound, tuple((c, n) for c in used if (n := solver.value(x[c])))
 
     def _prices(self, seconds: float) -> np.ndarray[tuple[int], np.dtype[np.float64]] | None:
         """Solve the master; return the prices of the classes, None where that fails."""
@@ -244,6 +241,6 @@ class Packing:
             if due:
                 model.add(sum(cover[c]) >= due)
         model.minimize(sum(cost))
-        if solver.solve(model) not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
             return None
         return [{p: n for p, v in often.items() if (n := solver.value(v))} for often in taken]

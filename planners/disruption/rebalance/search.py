@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.tiers import PREFERENCES
+from ....solver.backends.cpsat import cp_solver
+from ....solver.backends.interrupts import run_interruptibly
 from ....solver.deadline import OutOfTime, monotonic
-from ....solver.model.cp_solver import cp_solver
-from ....solver.model.interrupts import run_interruptibly
 from ....solver.search import phases
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.tier_run import TierRun
@@ -132,9 +132,7 @@ class MoveSearch:
         return bound
 
     def _solver(self, seconds: float, workers: int = 1) -> cp_model.CpSolver:
-        solver = cp_solver(workers=workers, seed=self.state.options.seed)
-        solver.parameters.max_time_in_seconds = max(seconds, 0.1)
-        return solver
+        return cp_solver(max(seconds, 0.1), workers=workers, seed=self.state.options.seed)
 
     def _solve(self, names: list[str], k: int) -> int:
         """Search the tiers from the k-th on that go together; return how many are settled."""

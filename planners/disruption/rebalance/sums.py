@@ -36,6 +36,7 @@ from ....encoders.moves import leavers_of, waiting
 from ....encoders.terms import Goal, Terms
 from ....framework.vocabulary import names
 from ....models import tiers
+from ....solver.backends import cpsat
 from ....solver.bounds.sums import Sums
 from .evenness import least_squares
 
@@ -126,7 +127,7 @@ class MoveSums(Sums):
         model = self.model.clone()
         self.hold(held, model)
         model.minimize((1 if goal.sense == "min" else -1) * goal.terms.expression())
-        if solver.solve(model) not in (cp_model.OPTIMAL, cp_model.FEASIBLE):
+        if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
             return []
         return [node for node, literal in self.free.items() if solver.boolean_value(literal)]
 

@@ -7,6 +7,7 @@ from support.devices import alternative, claim, device_class, first_of, gpu, mod
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.dra import problem as device_problem
 from kubestow.framework.build import build_cluster
+from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.assignment import Assignment
 from kubestow.solver.ordering.sequencer import Sequencer
 
@@ -83,6 +84,6 @@ def test_of_too_many_devices_no_choice_is_excluded(name, most, blamed, monkeypat
     sequencer = Sequencer(problem)
     sequencer.context.fits = lambda *_: False
     [i] = problem.cluster.pending
-    result = sequencer.order(Assignment({i: 0}, frozenset()), 1e12)
+    result = sequencer.order(Assignment({i: 0}, frozenset()), NEVER)
     assert result.moves is None
     assert (result.conflict is not None) == blamed

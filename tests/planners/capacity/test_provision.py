@@ -1,7 +1,5 @@
 """Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
 
-import math
-
 import pytest
 from support.builders import cluster, node, pod
 from support.proof import OPTIONS
@@ -21,7 +19,7 @@ from kubestow.planners.capacity.provision.plain import is_plain
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.trial import Market
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.plans.replay import replay
 
 ONE = pod("p").label(app="x").req(cpu="1")
@@ -233,10 +231,10 @@ def orders(market, budget, expander, monkeypatch):
     samples, least = sample(market), search_module.least_of(market, budget)
     assert is_plain(samples)
     estimator = estimate_module.Estimator(market, samples, least, budget)
-    in_numbers = estimator.order(expander, math.inf)
+    in_numbers = estimator.order(expander, NEVER)
     monkeypatch.setattr(estimate_module, "is_plain", lambda samples: False)
     estimator = estimate_module.Estimator(market, samples, least, budget)
-    return in_numbers, estimator.order(expander, math.inf)
+    return in_numbers, estimator.order(expander, NEVER)
 
 
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)

@@ -6,8 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from ortools.math_opt.python import mathopt
 
+from kubestow.solver.backends.lp import Glop
 from kubestow.solver.bounds.boxstep import Box
-from kubestow.solver.bounds.lp import Glop
 
 LEAST, MOST, COST = 2.0, 10.0, 3.0
 """A minimum needs 2 at least, and may have 10, at a price of 3 each."""

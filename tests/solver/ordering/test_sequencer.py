@@ -6,6 +6,7 @@ from support.builders import cluster, group, node, pod
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave
+from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.assignment import Assignment
 from kubestow.solver.ordering.greedy_order import GreedyOrder
 from kubestow.solver.ordering.sequencer import Sequencer
@@ -15,12 +16,11 @@ SPREAD = [
     node("b", zone="z2"),
     pod("p").label(app="x").spread("zone").times(3),
 ]
-FAR = 1e12
 
 
 def ordered(sequencer, *nodes):
     return sequencer.order(
-        Assignment(dict(zip(sequencer.context.cluster.pending, nodes, strict=True)), frozenset()), FAR
+        Assignment(dict(zip(sequencer.context.cluster.pending, nodes, strict=True)), frozenset()), NEVER
     )
 
 
@@ -60,11 +60,11 @@ def test_an_order_that_the_quick_sequence_misses_is_found_by_looking_at_all():
     index = sequencer.context.cluster.pod_index
     placed = {index["default/p"]: 0, index["default/q"]: 0}
     both = Assignment(placed, frozenset({index["default/v"], index["default/w"]}))
-    assert sequencer.order(both, FAR).moves is not None
+    assert sequencer.order(both, NEVER).moves is not None
     sequencer.context.relations.components = ()
     sequencer.context.relations.component_of_class = {}
     sequencer.context.relations.component_of_victim = {}
-    assert sequencer.order(both, FAR).moves is not None
+    assert sequencer.order(both, NEVER).moves is not None
 
 
 WHOLE = [
@@ -78,7 +78,7 @@ def all_leave(sequencer, **placed):
     index = sequencer.context.cluster.pod_index
     victims = frozenset(index[f"default/m{n}"] for n in "ab")
     nodes = {index[f"default/{name}"]: n for name, n in placed.items()}
-    return sequencer.order(Assignment(nodes, victims), FAR)
+    return sequencer.order(Assignment(nodes, victims), NEVER)
 
 
 @pytest.mark.parametrize("stuck", [False, True], ids=["by the greedy order", "by the search"])

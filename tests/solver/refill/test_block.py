@@ -1,6 +1,5 @@
 """Blocks: what stands and leaves adds up to what was to, and packings that exist are found."""
 
-import math
 from collections import Counter
 from random import Random
 
@@ -8,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.refill.block import Block, BlockSearch
 from kubestow.solver.refill.params import RefillParams
 
@@ -51,7 +51,7 @@ def block_of(seed, *, full):
 @given(st.integers(0, 10_000), st.booleans())
 def test_what_stands_and_leaves_adds_up(seed, full):
     block = block_of(seed, full=full)
-    filled = BlockSearch(block, seed, FEW).run(math.inf)
+    filled = BlockSearch(block, seed, FEW).run(NEVER)
     standing = Counter(c for classes in filled.standing for c in classes)
     leaving = Counter(g for groups in filled.leaving for g in groups)
     assert [standing[c] + filled.left.count(c) for c in range(5)] == block.coming
@@ -65,17 +65,17 @@ def test_what_stands_and_leaves_adds_up(seed, full):
 
 @pytest.mark.parametrize("seed", range(8))
 def test_a_plan_that_exists_is_found(seed):
-    assert BlockSearch(block_of(seed, full=False), 0, MANY).run(math.inf).left == []
+    assert BlockSearch(block_of(seed, full=False), 0, MANY).run(NEVER).left == []
 
 
 def test_a_seed_gives_one_plan():
     block = block_of(3, full=True)
-    assert BlockSearch(block, 5, FEW).run(math.inf) == BlockSearch(block, 5, FEW).run(math.inf)
+    assert BlockSearch(block, 5, FEW).run(NEVER) == BlockSearch(block, 5, FEW).run(NEVER)
 
 
 def test_no_move_is_made_when_time_is_out():
     search = BlockSearch(block_of(2, full=True), 0, MANY)
-    search.run(-math.inf)
+    search.run(Deadline.after(0))
     assert search.moves == 0
 
 
@@ -92,6 +92,6 @@ def test_a_class_stands_on_a_node_no_more_often_than_it_may():
         gives_other=[],
         leaving=[],
     )
-    filled = BlockSearch(block, 0, FEW).run(math.inf)
+    filled = BlockSearch(block, 0, FEW).run(NEVER)
     assert [len(classes) for classes in filled.standing] == [2, 1]
     assert filled.left == [0]

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from kubestow.solver.model.interrupts import run_interruptibly
+from kubestow.solver.backends.interrupts import run_interruptibly
 
 
 def test_the_result_comes_back():
@@ -23,7 +23,7 @@ def test_an_error_is_raised_where_it_was_called():
 # A process of its own: the signals must reach nobody else who runs tests.
 SCRIPT = """
 import signal, threading
-from kubestow.solver.model.interrupts import run_interruptibly, run_or_leave
+from kubestow.solver.backends.interrupts import run_interruptibly
 
 asked = threading.Event()
 
@@ -40,16 +40,22 @@ def test_an_interrupt_that_another_thread_takes_stops_the_work_and_keeps_its_res
     assert run.stdout.strip() == "(True, True)"
 
 
-def test_work_that_is_worth_nothing_once_interrupted_ends_in_an_interrupt():
+def test_an_interrupted_solver_returns_or_raises_as_requested():
     script = SCRIPT.replace("print(run_interruptibly(work, asked.set))", LEAVING)
     run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
-    assert run.stdout.splitlines() == ["7", "left"]
+    assert run.stdout.splitlines() == ["True", "left"]
 
 
 LEAVING = """
-print(run_or_leave(lambda: 7, asked.set))
+from types import SimpleNamespace
+from ortools.sat.python import cp_model
+from kubestow.solver.backends import cpsat
+
+solver = SimpleNamespace(solve=lambda *_: work() and cp_model.UNKNOWN, stop_search=asked.set)
+print(cpsat.solve(solver, cp_model.CpModel(), if_infeasible="proof", if_interrupted="return").interrupted)
+asked.clear()
 try:
-    run_or_leave(work, asked.set)
+    cpsat.solve(solver, cp_model.CpModel(), if_infeasible="proof")
 except KeyboardInterrupt:
     print("left")
 """
@@ -57,7 +63,7 @@ except KeyboardInterrupt:
 
 TWICE = """
 import os, signal, time
-from kubestow.solver.model.interrupts import run_to_the_end
+from kubestow.solver.backends.interrupts import run_to_the_end
 
 heard = []
 

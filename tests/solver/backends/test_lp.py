@@ -10,7 +10,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
-from kubestow.solver.bounds.lp import Glop
+from kubestow.solver.backends.lp import Glop
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import Completion, RoundModel
 from kubestow.solver.packing.covering import Covering, Relaxation

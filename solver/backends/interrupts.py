@@ -72,17 +72,3 @@ def run_to_the_end(work: Callable[[], T]) -> tuple[T, bool]:
         asked = True
 
     return run_interruptibly(work, insist)
-
-
-def run_or_leave(work: Callable[[], T], stop: Callable[[], None]) -> T:
-    """Do some work whose result is worth nothing once Ctrl-C came; otherwise as `run_interruptibly`.
-
-    Raises
-    ------
-    KeyboardInterrupt
-        When the work has ended, if it was to.
-    """
-    result, interrupted = run_interruptibly(work, stop)
-    if interrupted:
-        raise KeyboardInterrupt
-    return result

@@ -1,0 +1,1 @@
+"""The only callers of CP-SAT and the LP solvers: limits, interrupts, statuses and bounds."""

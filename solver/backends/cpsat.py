@@ -1,0 +1,146 @@
+"""Running CP-SAT: solver settings, Ctrl-C, statuses, and the conversion of its bound to an integer."""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+from ortools.sat.python import cp_model
+
+from .interrupts import run_interruptibly
+
+if TYPE_CHECKING:
+    from ...framework.vocabulary.arrays import Ints
+    from ..options import SolveOptions
+
+SolverFactory = Callable[[float], cp_model.CpSolver]
+"""Creates a solver with a time limit in seconds."""
+
+
+def cp_solver(seconds: float = math.inf, *, workers: int = 1, seed: int = 0) -> cp_model.CpSolver:
+    """Return a solver with CP-SAT's default search settings."""
+    solver = cp_model.CpSolver()
+    # CP-SAT's own handler would swallow Ctrl-C and would not restore Python's handler afterwards.
+    solver.parameters.catch_sigint_signal = False
+    solver.parameters.max_time_in_seconds = max(seconds, 0.01)
+    solver.parameters.num_workers = workers
+    solver.parameters.random_seed = seed
+    return solver
+
+
+def new_solver(options: SolveOptions, seconds: float) -> cp_model.CpSolver:
+    """Return a solver without the presolve steps that lose constraints or hints (docs/dependencies.md)."""
+    solver = cp_solver(seconds, workers=options.workers, seed=options.seed)
+    solver.parameters.presolve_inclusion_work_limit = 0
+    solver.parameters.symmetry_level = 0
+    if options.workers == 1:
+        solver.parameters.max_deterministic_time = max(seconds, 0.01)
+    return solver
+
+
+def integer_bound(bound: float, *, maximize: bool) -> int:
+    """Convert a float bound on an integer objective; rounding error never makes the result tighter.
+
+    CP-SAT may report 1048576 as 1048575.9999999999, and the error grows with the magnitude.
+    """
+    tolerance = max(1e-3, 4 * math.ulp(bound))
+    return math.floor(bound + tolerance) if maximize else math.ceil(bound - tolerance)
+
+
+@dataclass(frozen=True)
+class Result:
+    """The outcome of one run; read the solution from the solver.
+
+    Attributes
+    ----------
+    found : bool
+        Whether there is a solution.
+    optimal : bool
+        Whether it is optimal, within the solver's gap limit.
+    infeasible : bool
+        Whether no solution exists; set only for `if_infeasible="proof"`.
+    bound : int or None
+        A proven bound on the objective, which must have integer coefficients.
+    invalid : bool
+        Whether CP-SAT rejected the model, usually because a sum may overflow.
+    """
+
+    found: bool
+    optimal: bool
+    infeasible: bool
+    bound: int | None
+    interrupted: bool
+    invalid: bool
+
+
+class Incumbent(cp_model.CpSolverSolutionCallback):
+    """The improving solution that `on_solution` receives; valid only during that call."""
+
+    def __init__(self, listener: Callable[[Incumbent], None], *, maximize: bool) -> None:
+        super().__init__()
+        self._listener, self._maximize = listener, maximize
+
+    @property
+    def bound(self) -> int:
+        """The bound on the objective so far."""
+        return integer_bound(self.best_objective_bound, maximize=self._maximize)
+
+    def on_solution_callback(self) -> None:
+        """Call the listener."""
+        self._listener(self)
+
+
+def solve(
+    solver: cp_model.CpSolver,
+    model: cp_model.CpModel,
+    *,
+    if_infeasible: Literal["proof", "no_solution"],
+    if_interrupted: Literal["raise", "return"] = "raise",
+    on_solution: Callable[[Incumbent], None] | None = None,
+    early_bounds: bool = False,
+) -> Result:
+    """Run a solver on a model.
+
+    Parameters
+    ----------
+    if_infeasible : {"proof", "no_solution"}
+        "proof" if the model admits every case that the caller then rules out. With "no_solution", an
+        infeasible model reads like a timeout: no solution and no bound.
+    if_interrupted : {"raise", "return"}
+        Whether Ctrl-C raises KeyboardInterrupt or returns the result so far.
+    early_bounds : bool
+        Also report a bound that was proven before any solution was found.
+    """
+    maximize = model.has_objective() and model.proto.objective.scaling_factor < 0
+    callback = None if on_solution is None else Incumbent(on_solution, maximize=maximize)
+    bounds: list[float] = []
+    if early_bounds:
+        solver.best_bound_callback = bounds.append
+    if threading.get_ident() == threading.main_thread().ident:
+        status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
+    else:
+        status, interrupted = solver.solve(model, callback), False
+    if interrupted and if_interrupted == "raise":
+        raise KeyboardInterrupt
+    found = status in (cp_model.OPTIMAL, cp_model.FEASIBLE)
+    if found:  # without a solution the response may hold 0.0, which is not a bound
+        bounds = [solver.best_objective_bound]
+    elif status != cp_model.UNKNOWN:
+        bounds = []
+    return Result(
+        found=found,
+        optimal=status == cp_model.OPTIMAL,
+        infeasible=status == cp_model.INFEASIBLE and if_infeasible == "proof",
+        bound=integer_bound(bounds[-1], maximize=maximize) if bounds else None,
+        interrupted=interrupted,
+        invalid=status == cp_model.MODEL_INVALID,
+    )
+
+
+def values(source: cp_model.CpSolver | Incumbent) -> Ints:
+    """Return the value of every variable in the current solution."""
+    return np.array(list(source.response_proto.solution), dtype=np.int64)

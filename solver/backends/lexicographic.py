@@ -1,0 +1,104 @@
+"""Lexicographic optimisation of a CP-SAT model, one objective at a time."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final
+
+from . import cpsat
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ortools.sat.python import cp_model
+
+    from ...encoders.terms import Goal
+    from ..deadline import Deadline
+    from ..options import SolveOptions
+
+# Share of the time for a first, single-worker run, whose result is reproducible.
+_SINGLE_WORKER_SHARE: Final = 0.25
+
+
+@dataclass
+class LexicographicResult:
+    """The best solution found, and what is proven about it.
+
+    Attributes
+    ----------
+    bounds : dict
+        By goal, up to the first unproven one. Each assumes that the earlier goals are optimal.
+    solution : list of int or None
+        The value of every variable.
+    """
+
+    bounds: dict[str, int] = field(default_factory=dict)
+    solution: list[int] | None = None
+    optimal: bool = False
+    infeasible: bool = False
+    interrupted: bool = False
+
+    def value(self, goal: Goal) -> int:
+        """Return a goal's value in the solution."""
+        assert self.solution is not None
+        terms = goal.terms
+        return terms.constant + sum(
+            c * self.solution[v.index] for c, v in zip(terms.coefficients, terms.variables, strict=True)
+        )
+
+
+def solve_lexicographic(
+    model: cp_model.CpModel,
+    goals: Sequence[Goal],
+    options: SolveOptions,
+    until: Deadline,
+    *,
+    hint: Sequence[int] = (),
+    gap: float = 0.0,
+    work: float = math.inf,
+) -> LexicographicResult:
+    """Optimise the goals in order, fixing each at its optimum in the model before the next.
+
+    Parameters
+    ----------
+    hint : sequence of int
+        Initial values of the first variables.
+    gap : float
+        Relative gap accepted for each goal. If it is positive, `bounds` are not proven.
+    work : float
+        Deterministic time limit for each goal. If it is set, one worker searches.
+    """
+    found = LexicographicResult()
+    runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)] if work == math.inf else [(1, 1.0)]
+    for goal in goals:
+        if until.expired or found.interrupted:
+            return found
+        expression, maximize = goal.terms.expression(), goal.sense == "max"
+        (model.maximize if maximize else model.minimize)(expression)
+        model.clear_hints()  # type: ignore[no-untyped-call]
+        start = hint if found.solution is None else found.solution
+        model.proto.solution_hint.vars.extend(range(len(start)))
+        model.proto.solution_hint.values.extend(start)
+        for workers, share in runs:
+            solver = cpsat.new_solver(replace(options, workers=workers), share * until.remaining)
+            if work < math.inf:
+                solver.parameters.max_deterministic_time = work
+            solver.parameters.relative_gap_limit = gap
+            result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")
+            if result.interrupted or result.optimal or result.infeasible:
+                break
+        found.interrupted = result.interrupted
+        found.infeasible = result.infeasible and found.solution is None
+        if result.bound is None:
+            return found
+        found.solution = cpsat.values(solver).tolist()
+        if not result.optimal:
+            found.bounds[goal.name] = (
+                min(result.bound, goal.high) if maximize else max(result.bound, goal.low)
+            )
+            return found
+        found.bounds[goal.name] = value = found.value(goal)
+        model.add(expression >= value if maximize else expression <= value)
+    found.optimal = True
+    return found
