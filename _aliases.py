@@ -224,6 +224,12 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
+    "models.progress:Watch": "ProgressListener",
+    "solver.warm:Warmth": "WarmStart",
+    "solver.decomposition.base:Watch": "PartListener",
+    "solver.provision.climb:climb": "solve_lexicographic",
+    "solver.provision.climb:Climbed": "LexicographicResult",
+    "solver.model.round_model:new_solver": "solver.backends.cpsat:new_solver",
     "encoders.dra.identity:MOST_APART": "encoders.dra.problem:MOST_APART",
     "encoders.dra.problem:device_problem": "encoders.dra.build:device_problem",
     "encoders.problem:build_problem": "encoders.build:build_problem",
