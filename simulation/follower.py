@@ -391,7 +391,7 @@ def _is_group(item: KubeObject | None) -> TypeGuard[PodGroup | CompositePodGroup
 
 def _unbound(pod: Pod) -> Pod:
     """Return a pod as it waits to be placed: how the index sees every slot."""
-    if pod.status.container_statuses:
+    if pod.status.container_statuses or pod.status.resources:
         return pod
     spec = pod.spec
     if not (spec.node_name or spec.scheduling_gates or pod.metadata.deletion_timestamp):

@@ -98,7 +98,7 @@ class Shapes:
             found.label_pairs,
             None if owner is None else (owner.api_version, owner.kind, owner.name),
             self.held(pod) if found.may_fall_back and not spec.node_name else _NOTHING,
-            metadata.key if found.unlike or pod.status.container_statuses else "",
+            metadata.key if found.unlike or pod.status.container_statuses or pod.status.resources else "",
         )
 
     def alike(self, old: Pod, new: Pod) -> bool:

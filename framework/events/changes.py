@@ -199,6 +199,8 @@ def _same_in_status(old: Pod, new: Pod) -> bool:
     return (
         before.container_statuses is after.container_statuses
         and before.init_container_statuses is after.init_container_statuses
+        and before.resources is after.resources
+        and before.allocated_resources == after.allocated_resources
         and before.resource_claim_statuses is after.resource_claim_statuses
     )
 

@@ -158,7 +158,9 @@ def _requests_of(pod: Pod, *, on_node: bool, in_place: bool) -> Requests:
         return Requests(request, request, scored, scored)
     spec_only = pod.model_copy(
         update={
-            "status": pod.status.model_copy(update={"container_statuses": (), "init_container_statuses": ()})
+            "status": pod.status.model_copy(
+                update={"container_statuses": (), "init_container_statuses": (), "resources": None}
+            )
         }
     )
     return Requests(request, request, scored, running_scoring_requests(spec_only))
@@ -167,6 +169,12 @@ def _requests_of(pod: Pod, *, on_node: bool, in_place: bool) -> Requests:
 def without_gated_fields(pod: Pod, gates: FeatureGates) -> Pod:
     """Return the pod as a scheduler sees it whose gates ignore some of its fields."""
     spec = pod.spec
+    if (
+        spec.resources
+        and pod.status.resources
+        and not gates.enabled("InPlacePodLevelResourcesVerticalScaling")
+    ):
+        pod = pod.model_copy(update={"status": pod.status.model_copy(update={"resources": None})})
     changes: dict[str, object] = {}
     if spec.resources is not None and not gates.enabled("PodLevelResources"):
         changes["resources"] = None

@@ -79,6 +79,7 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
         info.held,
         None if own else info.default_selector,
         tuple((c.image, _extended(c)) for c in (*spec.init_containers, *spec.containers)),
+        tuple(volume.image.reference for volume in spec.volumes if volume.image),
         volumes,
         claims,
         spec.workload_ref,

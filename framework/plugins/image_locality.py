@@ -10,6 +10,7 @@ import numpy as np
 from ...models.kubernetes.images import normalized
 from ..vocabulary import names
 from ..vocabulary.arrays import Ints
+from ..vocabulary.releases import ImageVolumes
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin
 
 if TYPE_CHECKING:
@@ -31,6 +32,11 @@ class ImageLocality(ScorePlugin):
         """Score between 23 MiB and 1000 MiB for each container."""
         spec = self.cluster.pods[i].pod.spec
         images = tuple(normalized(c.image or "") for c in (*spec.init_containers, *spec.containers))
+        count, rule = len(images), self.cluster.release.image_volumes
+        if rule is not ImageVolumes.IGNORED:
+            images += tuple(normalized(volume.image.reference) for volume in spec.volumes if volume.image)
+        if rule is ImageVolumes.AS_CONTAINERS:
+            count = len(images)
 
         def judge() -> Ints:
             scaled = scaled_sizes(self.cluster)
@@ -38,11 +44,11 @@ class ImageLocality(ScorePlugin):
             for image in images:
                 if image in scaled:
                     total += scaled[image]
-            most = _MOST_PER_CONTAINER * len(images)
+            most = _MOST_PER_CONTAINER * count
             clamped = np.clip(total, _LEAST, max(most, _LEAST))
             return MAX_NODE_SCORE * (clamped - _LEAST) // max(most - _LEAST, 1)
 
-        return self.cluster.memo(("image score", images), judge)[nodes]
+        return self.cluster.memo(("image score", images, count), judge)[nodes]
 
 
 def scaled_sizes(cluster: "Cluster") -> dict[str, Ints]:

@@ -57,6 +57,7 @@ class _Rule:
     hooked: Bools
     max_skew: int
     self_match: int
+    min_domains: int
     below_min_domains: bool
     _present: list[bool]
 
@@ -274,9 +275,14 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             skew, most = here + rule.self_match - minimum, rule.max_skew
             if skew > most:
                 value = rule.domains.values[domain]
-                text = f"skew would be {skew} in {key}={value} ({here} there, {minimum} where fewest are)"
+                fewest = f"{minimum} where fewest are"
                 facts = {"topologyKey": key, "domain": value, "matching": here, "minimum": minimum}
                 facts |= {"skew": skew, "maxSkew": most}
+                if rule.below_min_domains:
+                    domains = int(rule.exists.sum())
+                    facts |= {"domains": domains, "minDomains": rule.min_domains}
+                    fewest = f"minimum taken as 0: eligible domains {domains} < minDomains {rule.min_domains}"
+                text = f"skew would be {skew} in {key}={value} ({here} there, {fewest})"
                 text += f": {skew - most} over maxSkew {most}"
                 found.append(Missing(key, text, (skew - most) / skew, facts))
         return tuple(found)
@@ -345,6 +351,7 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
         hooked=hooked,
         max_skew=constraint.max_skew,
         self_match=int(constraint.self_match),
+        min_domains=constraint.min_domains,
         below_min_domains=int(exists.sum()) < constraint.min_domains,
         _present=exists.tolist(),
     )

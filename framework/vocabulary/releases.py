@@ -32,6 +32,14 @@ class BalancedAllocation(Enum):
     CHANGE = "how much evener the pod makes them, 50 to 100"
 
 
+class ImageVolumes(Enum):
+    """How ImageLocality treats image volumes."""
+
+    IGNORED = "not at all"
+    SUMMED = "in the sum of sizes"
+    AS_CONTAINERS = "in the sum of sizes and its upper limit"
+
+
 @dataclass(frozen=True, kw_only=True)
 class Release:
     """A release of kube-scheduler.
@@ -42,6 +50,7 @@ class Release:
     untolerated_taint : str
         TaintToleration's reason; `{key}` and `{value}` stand for the taint.
     balanced_allocation : BalancedAllocation
+    image_volumes : ImageVolumes
     whole_pools : bool
         Whether a pool of devices is judged by the slices of all nodes; slices that are missing, and faults,
         then keep its devices back.  Else it is judged as each node sees it, gives what is there, and ends
@@ -83,6 +92,7 @@ class Release:
     current_cycle: WorkloadCycle
     gang_jobs: bool
     whole_groups: bool
+    image_volumes: ImageVolumes = ImageVolumes.IGNORED
     absent: frozenset[str] = frozenset()
     absent_points: Mapping[str, frozenset[str]] = field(default_factory=dict)
     gates: Mapping[str, bool] = field(default_factory=dict)
@@ -136,6 +146,7 @@ _V1_36 = Release(
     version=KubeVersion.V1_36,
     untolerated_taint="node(s) had untolerated taint(s)",
     balanced_allocation=BalancedAllocation.CHANGE,
+    image_volumes=ImageVolumes.SUMMED,
     whole_pools=True,
     repeated_shares=False,
     lost_counters=True,
@@ -145,7 +156,9 @@ _V1_36 = Release(
     gang_jobs=True,
     whole_groups=False,
     gates={
-        **dict.fromkeys((*_ON, *_LATER_ON, "NodeDeclaredFeatures"), True),
+        **dict.fromkeys(
+            (*_ON, *_LATER_ON, "NodeDeclaredFeatures", "InPlacePodLevelResourcesVerticalScaling"), True
+        ),
         **dict.fromkeys(
             (
                 "GenericWorkload",
@@ -188,6 +201,7 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         current_cycle=V1_37,
         gang_jobs=False,
         whole_groups=True,
+        image_volumes=ImageVolumes.AS_CONTAINERS,
         gates={**_V1_36.gates, "VolumeLimitScaling": True, "CompositePodGroup": False},
     ),
 }

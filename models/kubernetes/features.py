@@ -28,6 +28,7 @@ KNOWN_GATES: Mapping[str, str] = MappingProxyType(
         "PodLevelResources": "KEP-2837: spec.resources",
         "SidecarContainers": "KEP-753: init containers with restartPolicy Always",
         "InPlacePodVerticalScaling": "KEP-1287: resources of running containers in the status",
+        "InPlacePodLevelResourcesVerticalScaling": "KEP-5419: pod-level resources in the status",
         "GenericWorkload": "KEP-4671: Workload and PodGroup objects",
         "GangScheduling": "KEP-4671: the gang policy of a pod group",
         "TopologyAwareWorkloadScheduling": "KEP-5732: schedulingConstraints of a pod group",
@@ -56,6 +57,7 @@ SINCE: Mapping[str, KubeVersion] = MappingProxyType(
     {
         "DRAListTypeAttributes": KubeVersion.V1_36,
         "EnableWorkloadWithJob": KubeVersion.V1_36,
+        "InPlacePodLevelResourcesVerticalScaling": KubeVersion.V1_36,
         "NodeDeclaredFeatures": KubeVersion.V1_36,
         "TaintTolerationComparisonOperators": KubeVersion.V1_36,
         "VolumeLimitScaling": KubeVersion.V1_36,

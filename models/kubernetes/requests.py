@@ -132,8 +132,7 @@ def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
             statuses[status.name] = status
     if not statuses:
         return _spec
-    pending = pod.condition("PodResizePending")
-    infeasible = pending is not None and pending.reason == "Infeasible"
+    infeasible = _resize_infeasible(pod)
     plain_init = {item.name for item in pod.spec.init_containers if not item.is_sidecar}
 
     def of(container: Container) -> Mapping[str, Fraction]:
@@ -148,12 +147,27 @@ def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
     return of
 
 
+def _resize_infeasible(pod: Pod) -> bool:
+    pending = pod.condition("PodResizePending")
+    return pending is not None and pending.reason == "Infeasible"
+
+
+def _running_pod_level(pod: Pod) -> Mapping[str, Fraction]:
+    """Return pod-level requests during a resize: the largest of desired, actual and allocated (KEP-5419)."""
+    desired = pod_level_requests(pod)
+    if not desired or pod.status.resources is None:
+        return desired
+    largest = {} if _resize_infeasible(pod) else dict(desired)
+    _raise_to(largest, pod.status.resources.requests)
+    _raise_to(largest, pod.status.allocated_resources)
+    return {name: largest.get(name, Fraction(0)) for name in desired}
+
+
 def _total(
-    pod: Pod, of: Callable[[Container], Mapping[str, Fraction]], *, with_pod_level: bool = True
+    pod: Pod, of: Callable[[Container], Mapping[str, Fraction]], pod_level: Mapping[str, Fraction]
 ) -> Amounts:
     total = aggregate_containers(pod, of)
-    if with_pod_level:
-        total.update(pod_level_requests(pod))
+    total.update(pod_level)
     _add(total, pod.spec.overhead)
     return total
 
@@ -168,12 +182,13 @@ def _requested(total: Amounts) -> dict[str, int]:
 
 def pod_requests(pod: Pod) -> dict[str, int]:
     """Return what a pod that is to be placed asks for, by its spec alone."""
-    return _requested(_total(pod, _spec))
+    return _requested(_total(pod, _spec, pod_level_requests(pod)))
 
 
-def running_pod_requests(pod: Pod) -> dict[str, int]:
+def running_pod_requests(pod: Pod, *, pod_level_resize: bool = True) -> dict[str, int]:
     """Return what a pod on a node takes, with what in-place resize has given it (KEP-1287)."""
-    return _requested(_total(pod, _running(pod)))
+    pod_level = _running_pod_level(pod) if pod_level_resize else pod_level_requests(pod)
+    return _requested(_total(pod, _running(pod), pod_level))
 
 
 def scoring_requests(pod: Pod) -> dict[str, int]:
@@ -182,7 +197,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
     Each container without a request for cpu or memory counts for `DEFAULT_REQUESTS`. Upstream's scorer does
     not see pod-level requests; neither does this.
     """
-    return _requested(_total(pod, _with_defaults(_spec, DEFAULT_REQUESTS), with_pod_level=False))
+    return _requested(_total(pod, _with_defaults(_spec, DEFAULT_REQUESTS), {}))
 
 
 def running_scoring_requests(pod: Pod) -> dict[str, int]:
@@ -193,7 +208,7 @@ def running_scoring_requests(pod: Pod) -> dict[str, int]:
     """
     of = _running(pod)
     defaults = DEFAULT_REQUESTS
-    if pod_level_requests(pod):
-        total = _total(pod, of)
+    if pod_level := _running_pod_level(pod):
+        total = _total(pod, of, pod_level)
         defaults = {name: quantity for name, quantity in DEFAULT_REQUESTS.items() if name not in total}
-    return _requested(_total(pod, _with_defaults(of, defaults)))
+    return _requested(_total(pod, _with_defaults(of, defaults), pod_level))

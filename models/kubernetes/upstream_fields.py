@@ -55,6 +55,7 @@ _UNREAD: Final = {
     "ISCSIVolumeSource": (
         "chapAuthDiscovery chapAuthSession fsType initiatorName iscsiInterface portals secretRef"
     ),
+    "ImageVolumeSource": "pullPolicy",
     "JobSpec": (
         "activeDeadlineSeconds backoffLimit backoffLimitPerIndex managedBy manualSelector "
         "maxFailedIndexes podFailurePolicy podReplacementPolicy scheduling successPolicy "
@@ -131,7 +132,7 @@ _UNREAD: Final = {
     ),
     "StorageClass": "mountOptions",
     "Volume": (
-        "cephfs configMap downwardAPI fc flexVolume flocker gitRepo glusterfs image "
+        "cephfs configMap downwardAPI fc flexVolume flocker gitRepo glusterfs "
         "nfs photonPersistentDisk projected quobyte scaleIO secret storageos"
     ),
     "VolumeAttachmentStatus": "attachError attachmentMetadata detachError",

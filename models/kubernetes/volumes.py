@@ -57,6 +57,12 @@ class HostPathVolumeSource(KubeModel):
     """A directory of the node that stays there."""
 
 
+class ImageVolumeSource(KubeModel):
+    """An OCI image mounted as a volume."""
+
+    reference: str = ""
+
+
 class CSIVolumeSource(KubeModel):
     """A volume that a CSI driver makes for the pod."""
 
@@ -176,6 +182,7 @@ class Volume(InTreeSources):
     csi: CSIVolumeSource | None = None
     empty_dir: EmptyDirVolumeSource | None = None
     host_path: HostPathVolumeSource | None = None
+    image: ImageVolumeSource | None = None
     sources: tuple[str, ...] = ()
 
     @model_validator(mode="before")

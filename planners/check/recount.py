@@ -160,7 +160,10 @@ def _of_request(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapp
     resource = reason["facts"]["resource"]
     wanted = pod_requests(proved.pod).get(resource, 0)
     offered = in_units(node.status.allocatable).get(resource, 0)
-    held = sum(running_pod_requests(pod).get(resource, 0) for pod in _here(proved, node))
+    resize = proved.gates.enabled("InPlacePodLevelResourcesVerticalScaling")
+    held = sum(
+        running_pod_requests(pod, pod_level_resize=resize).get(resource, 0) for pod in _here(proved, node)
+    )
     return _short(row, resource, wanted, offered, held)
 
 

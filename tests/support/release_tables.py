@@ -18,6 +18,7 @@ MARK = "releases"
 RULES = {
     "untolerated_taint": "TaintToleration says",
     "balanced_allocation": "NodeResourcesBalancedAllocation scores",
+    "image_volumes": "ImageLocality counts image volumes",
     "whole_pools": "a pool of devices is judged by the slices of all nodes",
     "repeated_shares": "one request may have several shares of a device",
     "lost_counters": "counters of a device that is turned down are lost in greedy's search",

@@ -165,6 +165,14 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="a spread constraint",
         ),
         pytest.param(
+            [*TWICE, pod("v").label(app="web").times(3).on("n"), P.spread("zone", min_domains=5)],
+            [
+                f"skew would be 4 in {ZONE}=z1 (3 there, minimum taken as 0: "
+                "eligible domains 2 < minDomains 5): 3 over maxSkew 1"
+            ],
+            id="fewer domains than minDomains",
+        ),
+        pytest.param(
             [node("n", cpu="8"), node("m", cpu="1", zone="z2"), P.spread("zone")],
             ["the node has no label topology.kubernetes.io/zone"],
             id="a spread constraint whose label the node lacks",
