@@ -67,6 +67,7 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
     bundled instance), the snapshot is made of that.
     """
     from ..instances import catalogue
+    from ..instances.anonymous.secrets import without_secrets
     from ..instances.anonymous.snapshot import Anonymiser, anonymous
     from ..instances.raw_objects import raw_objects
     from ..reports.snapshot_file import snapshot_file
@@ -81,6 +82,7 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
         else:
             _check_no_cluster(namespace, choices)
             objects = raw_objects(catalogue.locate(file), progress.watch)
+        objects = without_secrets(objects)
         if anonymise:
             anonymiser = Anonymiser()
             objects = anonymous(objects, anonymiser, progress.watch)

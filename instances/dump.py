@@ -4,73 +4,38 @@ The first names kinds that every cluster serves: kubectl prints nothing at all i
 The others add to the file what some clusters serve, and add nothing where a cluster does not.
 """
 
+from collections.abc import Iterable
+from itertools import chain
 from typing import Final
 
-RESOURCES: Final = {
-    "Node": "nodes",
-    "Pod": "pods",
-    "Namespace": "namespaces",
-    "PriorityClass": "priorityclasses",
-    "PodDisruptionBudget": "poddisruptionbudgets",
-    "PersistentVolumeClaim": "persistentvolumeclaims",
-    "PersistentVolume": "persistentvolumes",
-    "StorageClass": "storageclasses",
-    "CSINode": "csinodes",
-    "CSIDriver": "csidrivers",
-    "CSIStorageCapacity": "csistoragecapacities",
-    "VolumeAttachment": "volumeattachments",
-    "Service": "services",
-    "ReplicationController": "replicationcontrollers",
-    "ReplicaSet": "replicasets",
-    "StatefulSet": "statefulsets",
-    "Deployment": "deployments",
-    "DaemonSet": "daemonsets",
-    "Job": "jobs",
-}
-"""What every cluster serves, by kind, in kubectl's words."""
+from ..models.kubernetes.kind_names import KIND_NAMES
 
-DEVICE_RESOURCES: Final = {
-    "ResourceSlice": "resourceslices",
-    "ResourceClaim": "resourceclaims",
-    "ResourceClaimTemplate": "resourceclaimtemplates",
-    "DeviceClass": "deviceclasses",
-}
-"""Devices (DRA), which clusters serve from Kubernetes 1.34 on, and before if asked to."""
-
-GROUP_RESOURCES: Final = {
-    "PodGroup": "podgroups.scheduling.k8s.io",
-    "Workload": "workloads.scheduling.k8s.io",
-    "CompositePodGroup": "compositepodgroups.scheduling.k8s.io",
-}
-"""Pod groups, served from Kubernetes 1.36 on if asked for, Workloads, from 1.35 on, and groups of groups,
-from 1.37 on; asked for one by one.
-
-Other API groups have kinds of these names, too.
-"""
-
-_EVERY_RESOURCE: Final = {
-    **RESOURCES,
-    **DEVICE_RESOURCES,
-    **GROUP_RESOURCES,
-    "DeviceTaintRule": "devicetaintrules",
-}
+_NOT_SERVED: Final = ("KubeSchedulerConfiguration", "SnapshotInfo")
+_DEVICES: Final = ("ResourceSlice", "ResourceClaim", "ResourceClaimTemplate", "DeviceClass")
+_GROUPS: Final = ("PodGroup", "Workload", "CompositePodGroup")
+_OPTIONAL: Final = (_DEVICES, ("DeviceTaintRule",), *((kind,) for kind in _GROUPS))
+"""Kinds that only some clusters serve, grouped by what is enabled together."""
 
 
-def _get(resources: dict[str, str]) -> str:
-    return f"kubectl get {','.join(resources.values())} -A -o json"
+def resource(kind: str) -> str:
+    """Return kubectl's name for a kind, qualified where other API groups use the same name."""
+    name = kind.lower()
+    plural = f"{name[:-1]}ies" if name.endswith("y") else f"{name}es" if name.endswith("s") else f"{name}s"
+    return f"{plural}.scheduling.k8s.io" if kind in _GROUPS else plural
 
+
+def _get(kinds: Iterable[str]) -> str:
+    return f"kubectl get {','.join(map(resource, kinds))} -A -o json"
+
+
+RESOURCES: Final = {kind: resource(kind) for kind in KIND_NAMES if kind not in chain(_NOT_SERVED, *_OPTIONAL)}
+"""The kinds that every cluster serves, with kubectl's names."""
+
+DEVICE_RESOURCES: Final = {kind: resource(kind) for kind in _DEVICES}
+GROUP_RESOURCES: Final = {kind: resource(kind) for kind in _GROUPS}
 
 DUMP: Final = _get(RESOURCES)
 """The command that prints what every cluster has."""
 
-DUMP_TO_FILE: Final = (
-    f"{DUMP} > cluster.json",
-    f"{_get(DEVICE_RESOURCES)} >> cluster.json",
-    *(f"{_get({kind: name})} >> cluster.json" for kind, name in GROUP_RESOURCES.items()),
-)
-"""The commands that write a file with all of it, in their order."""
-
-
-def resource(kind: str) -> str:
-    """Return what kubectl calls a kind, of these commands or of DeviceTaintRule, which few clusters serve."""
-    return _EVERY_RESOURCE[kind]
+DUMP_TO_FILE: Final = (f"{DUMP} > cluster.json", *(f"{_get(kinds)} >> cluster.json" for kinds in _OPTIONAL))
+"""The commands that write every kind that is read to one file."""

@@ -22,8 +22,11 @@ from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
 from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
+from ..models.validation import faults
 from .crowds import MOST_PODS
-from .parsing.objects import Objects
+from .parsing.objects import Objects, first_few
+
+EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
 
 
 def expand_controllers(objects: Objects) -> None:
@@ -49,25 +52,49 @@ def expand_controllers(objects: Objects) -> None:
             raise InputError(maker.file, f"{maker.owner.kind} {maker.owner.key}", maker.field, message)
         makers.append(maker)
     for maker in makers:
-        if maker.missing > 0:
+        if maker.missing > 0 and not any(faults(maker.owner)):  # pods of an invalid template are rejected
             maker.make(maker.missing)
 
 
 def expand_workload(objects: Objects, item: KubeObject) -> None:
     """Add the pods that one workload of an input lacks; otherwise as `expand_controllers`."""
-    pods = _Pods(objects)
-    if isinstance(item, StatefulSet):
-        maker = _of_stateful_set(objects, "", item)
-    elif isinstance(item, Deployment):
-        maker = _of_deployment(objects, pods, "", item)
-    elif isinstance(item, ReplicaSet):
-        maker = _of_replica_set(objects, pods, "", item)
-    elif isinstance(item, Job):
-        maker = _of_job(objects, pods, "", item)
-    else:
-        raise TypeError(item.kind)
+    maker = _maker(objects, _Pods(objects), item)
     if maker.missing > 0:
         maker.make(maker.missing)
+
+
+def unexpanded_notes(objects: Objects) -> list[str]:
+    """Return a note if workloads should have pods but have none in the input."""
+    workloads = (*objects.of(Deployment), *objects.of(StatefulSet), *objects.of(ReplicaSet), *objects.of(Job))
+    if not workloads:
+        return []
+    owners: set[tuple[str, str, str]] = set()
+    for item in (*objects.of(Pod), *objects.of(ReplicaSet)):
+        owner = item.metadata.controller
+        if owner and (isinstance(item, Pod) or (item.namespace, item.kind, item.name) in owners):
+            owners.add((item.namespace, owner.kind, owner.name))
+    pods = _Pods(objects)
+    names = [
+        f"{workload.kind} {workload.key}"
+        for workload in workloads
+        if (workload.namespace, workload.kind, workload.name) not in owners
+        and _maker(objects, pods, workload).missing > 0
+    ]
+    return (
+        [f"the input lacks the pods of these workloads: {first_few(names)}; {EXPAND_HINT}"] if names else []
+    )
+
+
+def _maker(objects: Objects, pods: "_Pods", item: KubeObject) -> "_Maker":
+    if isinstance(item, StatefulSet):
+        return _of_stateful_set(objects, "", item)
+    if isinstance(item, Deployment):
+        return _of_deployment(objects, pods, "", item)
+    if isinstance(item, ReplicaSet):
+        return _of_replica_set(objects, pods, "", item)
+    if isinstance(item, Job):
+        return _of_job(objects, pods, "", item)
+    raise TypeError(item.kind)
 
 
 @dataclass(frozen=True)
@@ -90,6 +117,10 @@ class _Pods:
         self._succeeded: Counter[tuple[str, str, str]] = Counter()
         self._orphans: dict[str, list[Mapping[str, str]]] = {}
         self._indexes: dict[tuple[str, str, str], set[str]] = {}
+        self.replica_sets: dict[str, list[ReplicaSet]] = {}
+        for item in objects.of(ReplicaSet):
+            if (owner := item.metadata.controller) and owner.kind == "Deployment":
+                self.replica_sets.setdefault(f"{item.namespace}/{owner.name}", []).append(item)
         for pod in objects.of(Pod):
             owner = pod.metadata.controller
             key = (pod.namespace, owner.kind, owner.name) if owner else (pod.namespace, "", "")
@@ -200,13 +231,7 @@ def _of_replica_set(objects: Objects, pods: _Pods, file: str, item: ReplicaSet) 
 
 def _of_deployment(objects: Objects, pods: _Pods, file: str, deployment: Deployment) -> _Maker:
     """Give a Deployment's newest ReplicaSet the missing pods; without any it gets one of its own name."""
-    owned = [
-        item
-        for item in objects.of(ReplicaSet)
-        if item.namespace == deployment.namespace
-        and (owner := item.metadata.controller) is not None
-        and (owner.kind, owner.name) == ("Deployment", deployment.name)
-    ]
+    owned = pods.replica_sets.get(deployment.key, [])
     missing = deployment.spec.replicas - pods.of_lost_replica_sets(deployment)
     missing -= sum(pods.active(item, None) for item in owned)
     missing -= pods.active(deployment, deployment.spec.selector)

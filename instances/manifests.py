@@ -48,8 +48,7 @@ from ..models.kubernetes.storage import (
 from ..models.memory import no_collection
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
-from .expand import expand_controllers
-from .parsing.documents import read_documents
+from .expand import expand_controllers, unexpanded_notes
 from .parsing.files import read_files
 from .parsing.objects import OBJECTS_UNHEARD, Objects
 
@@ -68,7 +67,7 @@ def load_snapshot(
     ----------
     paths : path or sequence of paths
         Files, folders (read with all below them, in sorted order) and `-` for standard input: JSON, YAML,
-        either in gzip.
+        either in gzip. A tar or zip archive is read like a folder.
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default. Without a zone it is UTC.
     expand : bool
@@ -111,14 +110,13 @@ def parse_snapshot(
     empty = True
     with no_collection():
         for file, content in contents:
-            for number, document in enumerate(read_documents(file, content, watch, in_slices=True), 1):
-                objects.add(file, document, f"document {number}")
-                empty &= document is None
+            empty &= not objects.add_file(file, content)
         # Raw objects beside those of the files, which may be empty then; their faults name `name`.
         for number, raw in enumerate(more or ()):
             objects.add(name, raw, f"items[{number}]")
         if empty and more is None:
-            words = "is empty; what is needed are Kubernetes objects, such as `kubectl get -o json` prints"
+            problem = "holds no manifest" if objects.skipped else "is empty"
+            words = f"{problem}; what is needed are Kubernetes objects, such as `kubectl get -o json` prints"
             raise InputError(name, "", "", words)
         return _assemble(objects, name, now, expand, feature_gates)
 
@@ -166,7 +164,8 @@ def _assemble(
         configuration=next(iter(objects.of(KubeSchedulerConfiguration)), None),
         ignored=dict(objects.ignored),
         notes=(
-            *objects.unknown.notes(),
+            *objects.notes(),
+            *(() if expand else unexpanded_notes(objects)),
             *(note for info in objects.of(SnapshotInfo) for note in info.notes),
         ),
         nodes=objects.of(Node),

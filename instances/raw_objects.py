@@ -3,15 +3,18 @@
 from pathlib import Path
 from typing import Any
 
+import orjson
+
+from ..models.errors import InputError
 from ..models.kubernetes.quantity import SpelledFloat
 from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.memory import no_collection
 from ..models.progress import ProgressListener, unwatched
+from ..models.validation import title
 from .clock import EPOCH
-from .parsing.documents import read_documents
 from .parsing.files import read_files
 from .parsing.lean import lean
-from .parsing.objects import Objects
+from .parsing.objects import AnyObject, Objects
 
 
 def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[dict[str, Any]]:
@@ -25,12 +28,23 @@ def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[d
     InputError
         For what `manifests.load_snapshot` refuses of a single object.
     """
-    found: list[dict[str, Any]] = []
-    objects = Objects(watch, lambda model, raw: found.append(plain(lean(model, raw))))
+    by_key: dict[tuple[str, str], dict[str, Any]] = {}
+
+    def keep(item: AnyObject, raw: dict[str, Any]) -> None:
+        by_key[item.kind, item.key] = reduced = plain(lean(type(item), raw))
+        try:
+            orjson.dumps(reduced)
+        except orjson.JSONEncodeError:
+            message = "is nested too deeply or has a number too large for JSON; remove that field"
+            raise InputError(str(path), title(item), "", message) from None
+
+    objects = Objects(watch, keep)
     with no_collection():
         for file, content in read_files([path], watch):
-            for number, document in enumerate(read_documents(file, content, watch, in_slices=True), 1):
-                objects.add(file, document, f"document {number}")
+            objects.add_file(file, content)
+    if objects.skipped and not by_key:
+        raise InputError(str(path), "", "", "holds no manifest; name a dump of Kubernetes objects")
+    found = list(by_key.values())
     if objects.clock.newest > EPOCH and not objects.of(SnapshotInfo):
         found.append(SnapshotInfo.raw(objects.clock.newest))
     return found

@@ -9,7 +9,6 @@ from ..models.inputs.template import Template
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import PodGroup
-from .parsing.documents import read_documents
 from .parsing.files import read_files
 from .parsing.objects import Objects
 
@@ -31,8 +30,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     objects = Objects()
     name = str(path)
     for file, content in read_files([path]):
-        for number, document in enumerate(read_documents(file, content), 1):
-            objects.add(file, document, f"document {number}")
+        objects.add_file(file, content)
     pods, groups = objects.of(Pod), objects.of(PodGroup)
     if len(pods) != 1:
         raise InputError(name, "", "", f"has {len(pods)} Pods; what is needed is one, the template")

@@ -5,23 +5,24 @@ accident; numbers, times, amounts and words of closed sets need none. A test hol
 """
 
 from collections.abc import Iterator
+from functools import cache
 from typing import Any, Final, Literal, get_args, get_origin
 
 from pydantic import BaseModel
 
 KEEP: Final = "keep"
-"""A word of the API, of this system or of a device's vendor, such as `ReadWriteOnce`, `50%` or a feature."""
+"""Text that stays as it is: kinds, versions, and names of plugins and features."""
 
 DROP: Final = "drop"
 """What no rule reads."""
 
 _ROLES: Final = {
-    "KubeObject": "apiVersion=keep kind=keep",
+    "KubeObject": "apiVersion=group kind=kind",
     "ObjectMeta": "name=name namespace=namespace uid=uid labels=labels annotations=annotations",
     "OwnerReference": "apiVersion=group kind=kind name=name uid=uid",
     "ObjectReference": "apiVersion=group kind=kind namespace=namespace name=name uid=uid",
     "ControllerReference": "apiGroup=group kind=kind name=name",
-    "Condition": "type=condition status=keep reason=reason message=drop",
+    "Condition": "type=condition status=enum reason=reason message=drop",
     # nodes
     "NodeSpec": "providerID=drop",
     "NodeStatus": "capacity=amounts allocatable=amounts declaredFeatures=keep",
@@ -30,12 +31,12 @@ _ROLES: Final = {
     # pods
     "PodSpec": (
         "nodeName=node nodeSelector=labels schedulerName=scheduler priorityClassName=priority "
-        "overhead=amounts restartPolicy=keep"
+        "overhead=amounts restartPolicy=enum"
     ),
-    "Container": "name=name image=ran restartPolicy=keep",
+    "Container": "name=name image=ran restartPolicy=enum",
     "ContainerPort": "hostIP=ip name=drop",
     "ContainerResourceClaim": "name=name request=request",
-    "ContainerRestartRule": "action=keep",
+    "ContainerRestartRule": "action=enum",
     "ResourceRequirements": "requests=amounts limits=amounts",
     "Toleration": "key=key value=tolerated",
     "TopologySpreadConstraint": "topologyKey=key matchLabelKeys=key",
@@ -47,13 +48,14 @@ _ROLES: Final = {
     "PodResourceClaim": "name=name resourceClaimName=name resourceClaimTemplateName=name",
     "WorkloadReference": "name=name podGroup=name podGroupReplicaKey=name",
     "PodSchedulingGroup": "podGroupName=name",
-    "PodStatus": "phase=keep nominatedNodeName=node allocatedResources=amounts resize=keep",
+    "PodStatus": "phase=enum nominatedNodeName=node allocatedResources=amounts resize=enum",
     "ContainerStatus": "name=name allocatedResources=amounts",
     "PodResourceClaimStatus": "name=name resourceClaimName=name",
     "PodExtendedResourceClaimStatus": "resourceClaimName=name",
     "ContainerExtendedResourceRequest": "containerName=name resourceName=resource requestName=name",
     # volumes
     "Volume": "name=name sources=drop",
+    "ImageVolumeSource": "reference=ran",
     "GCEPersistentDiskVolumeSource": "pdName=name fsType=drop",
     "AWSElasticBlockStoreVolumeSource": "volumeID=ebs fsType=drop",
     "ISCSIVolumeSource": "targetPortal=name iqn=iqn",
@@ -67,25 +69,25 @@ _ROLES: Final = {
     "CSIVolumeSource": "driver=driver fsType=drop volumeAttributes=drop",
     "VolumeResources": "requests=amounts limits=amounts",
     "PersistentVolumeClaimSpec": (
-        "accessModes=keep volumeName=name storageClassName=name volumeMode=keep "
+        "accessModes=enum volumeName=name storageClassName=name volumeMode=enum "
         "volumeAttributesClassName=name"
     ),
-    "PersistentVolumeClaimStatus": "phase=keep accessModes=keep capacity=amounts",
+    "PersistentVolumeClaimStatus": "phase=enum accessModes=enum capacity=amounts",
     "PersistentVolumeSpec": (
-        "capacity=amounts accessModes=keep storageClassName=name volumeMode=keep "
-        "persistentVolumeReclaimPolicy=keep volumeAttributesClassName=name sources=drop"
+        "capacity=amounts accessModes=enum storageClassName=name volumeMode=enum "
+        "persistentVolumeReclaimPolicy=enum volumeAttributesClassName=name sources=drop"
     ),
     "CSIPersistentVolumeSource": "driver=driver volumeHandle=name volumeAttributes=drop",
     "LocalVolumeSource": "path=name",
-    "PersistentVolumeStatus": "phase=keep",
-    "StorageClass": "provisioner=driver parameters=drop reclaimPolicy=keep volumeBindingMode=keep",
+    "PersistentVolumeStatus": "phase=enum",
+    "StorageClass": "provisioner=driver parameters=drop reclaimPolicy=enum volumeBindingMode=enum",
     "TopologySelectorLabelRequirement": "key=key values=values",
     "CSINodeDriver": "name=driver nodeID=drop topologyKeys=key",
     "CSIStorageCapacity": "storageClassName=name",
     "VolumeAttachmentSpec": "attacher=driver nodeName=node",
     "VolumeAttachmentSource": "persistentVolumeName=name",
     # budgets, priorities, groups, workloads
-    "PodDisruptionBudgetSpec": "minAvailable=keep maxUnavailable=keep unhealthyPodEvictionPolicy=keep",
+    "PodDisruptionBudgetSpec": "minAvailable=enum maxUnavailable=enum unhealthyPodEvictionPolicy=enum",
     "PodDisruptionBudgetStatus": "disruptedPods=named",
     "GroupSpec": "priorityClassName=priority",
     "PodGroupTemplate": "name=name",
@@ -93,12 +95,12 @@ _ROLES: Final = {
     "PodGroupSpec": "parentCompositePodGroupName=name",
     "TopologyConstraint": "key=key",
     "WorkloadTemplateReference": "workloadName=name templateName=name",
-    "ServiceSpec": "selector=labels type=keep clusterIP=drop",
+    "ServiceSpec": "selector=labels type=enum clusterIP=drop",
     "ReplicationControllerSpec": "selector=labels",
-    "StatefulSetSpec": "serviceName=name podManagementPolicy=keep",
-    "DeploymentStrategy": "type=keep",
-    "RollingUpdate": "maxSurge=keep maxUnavailable=keep",
-    "JobSpec": "completionMode=keep",
+    "StatefulSetSpec": "serviceName=name podManagementPolicy=enum",
+    "DeploymentStrategy": "type=enum",
+    "RollingUpdate": "maxSurge=enum maxUnavailable=enum",
+    "JobSpec": "completionMode=enum",
     # devices
     "ResourceSliceSpec": "driver=driver nodeName=node",
     "ResourcePool": "name=name",
@@ -107,8 +109,8 @@ _ROLES: Final = {
         "bindingConditions=condition bindingFailureConditions=condition"
     ),
     "DeviceAttribute": "string=attribute strings=attribute version=keep versions=keep",
-    "CounterSet": "name=name counters=kept_names",
-    "DeviceCounterConsumption": "counterSet=name counters=kept_names",
+    "CounterSet": "name=name counters=named",
+    "DeviceCounterConsumption": "counterSet=name counters=named",
     "DeviceTaint": "key=key value=tolerated",
     "DeviceToleration": "key=key value=tolerated",
     "DeviceRequest": "name=name",
@@ -131,7 +133,7 @@ _ROLES: Final = {
     "KubeSchedulerProfile": "schedulerName=scheduler",
     "PluginRef": "name=keep",
     "PluginConfig": "name=keep",
-    "NodeResourcesFitArgs": "ignoredResources=resource ignoredResourceGroups=keep",
+    "NodeResourcesFitArgs": "ignoredResources=resource ignoredResourceGroups=resource_domain",
     "ResourceSpec": "name=resource",
     # what kubestow says itself
     "SnapshotInfo": "notes=keep",
@@ -149,6 +151,7 @@ NAMES_OF_THEIR_OWN: Final = {
 """Kind to the role of its objects' names, where that is not `name`."""
 
 
+@cache
 def role_of(model: type[BaseModel], field: str) -> str | None:
     """Return the role of a field in the API's spelling, that of a base class where the model has none."""
     for base in model.__mro__:

@@ -23,8 +23,9 @@ from ...models.kubernetes.annotations import (
     SELECTED_NODE,
 )
 from ...models.kubernetes.images import normalized
-from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.kinds import API_GROUPS, KINDS
 from ...models.kubernetes.label_selectors import int64
+from . import public
 from .cel import Selector
 
 if TYPE_CHECKING:
@@ -32,16 +33,11 @@ if TYPE_CHECKING:
 
     from .words import Words
 
-_PUBLIC_DOMAIN: Final = re.compile(r"(?:[a-z0-9-]+\.)*(?:kubernetes\.io|k8s\.io)")
-_PRIVATE_NAMES: Final = ("node-restriction.kubernetes.io", "node-role.kubernetes.io")
-_KNOWN_KEYS: Final = frozenset(
-    (
-        *("job-name", "controller-uid", "controller-revision-hash", "pod-template-hash"),
-        *("metadata.name", "node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"),
-        *("topology.ebs.csi.aws.com/zone", "topology.gke.io/zone", "topology.disk.csi.azure.com/zone"),
-        "topology.cinder.csi.openstack.org/zone",
-    )
+_OPEN_DOMAINS: Final = (
+    *("node-restriction.kubernetes.io", "node-role.kubernetes.io"),
+    *("node.kubernetes.io", "node.cloudprovider.kubernetes.io"),
 )
+"""Domains that stay in front of a replaced name."""
 KNOWN_DRIVERS: Final = frozenset(
     (
         *("ebs.csi.aws.com", "pd.csi.storage.gke.io", "disk.csi.azure.com", "cinder.csi.openstack.org"),
@@ -56,9 +52,6 @@ STANDARD_ATTRIBUTES: Final = "resource.kubernetes.io"
 _ZONES: Final = re.compile(r".*/(?:zone|region)")
 _SEVERAL_ZONES: Final = "__"
 _HYPHENS_OF_A_ZONE: Final = 2
-_GROUPS: Final = frozenset(
-    model.model_fields["api_version"].default.rpartition("/")[0] for model in KINDS.values()
-)
 _CONDITIONS: Final = frozenset(
     (
         *("Ready", "PodScheduled", "Initialized", "ContainersReady", "PodReadyToStartContainers"),
@@ -72,15 +65,12 @@ _REASONS: Final = frozenset(
 )
 _CLASS_RESOURCE: Final = "deviceclass.resource.kubernetes.io/"
 _EBS: Final = re.compile(r"vol-[^/]*")
-_SYSTEM_CLASS: Final = "system-"
+_SYSTEM_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
 
 
 def well_known(key: str) -> bool:
     """Whether the key of a label or taint is of Kubernetes itself, and not somebody's own."""
-    if key in _KNOWN_KEYS:
-        return True
-    domain, _, _ = key.rpartition("/")
-    return _PUBLIC_DOMAIN.fullmatch(domain) is not None and domain not in _PRIVATE_NAMES
+    return key in public.KEYS
 
 
 class Texts:
@@ -98,7 +88,10 @@ class Texts:
         self.numeric: set[str] = set()
         self.opaque: dict[str, None] = {}
         self._words = words
+        self._selected: set[str] = set()  # attribute names that CEL mentions have to stay
         self._simple: dict[str, Callable[[str], str]] = {
+            "enum": lambda text: text if re.fullmatch(public.API_VALUES, text) else words.word("kind", text),
+            "resource_domain": self._resource_domain,
             "group": self._group,
             "kind": self._kind,
             "condition": lambda text: text if text in _CONDITIONS else self._words.word("name", text),
@@ -118,7 +111,6 @@ class Texts:
             "amounts": lambda name, amount: (self._resource(name), amount),
             "named": lambda name, value: (self._words.word("name", name), value),
             "qualified": lambda name, value: (self._qualified(name), value),
-            "kept_names": lambda name, value: (name, value),
         }
 
     def rewritten(self, role: str, value: Any) -> Any:
@@ -152,7 +144,7 @@ class Texts:
         if well_known(key):
             return key
         domain, _, name = key.rpartition("/")
-        if domain in _PRIVATE_NAMES:
+        if domain in _OPEN_DOMAINS:
             return f"{domain}/{self._words.word('key', name)}"
         return self._words.word("key", key)
 
@@ -170,7 +162,9 @@ class Texts:
         group, slash, version = text.rpartition("/") if "/" in text else (text, "", "")
         if not slash and group == "v1":
             return text
-        return f"{group if group in _GROUPS else self._words.word('driver', group)}{slash}{version}"
+        if slash and not re.fullmatch(r"v\d+((alpha|beta)\d+)?", version):
+            version = "v1"
+        return f"{group if group in API_GROUPS else self._words.word('driver', group)}{slash}{version}"
 
     def _kind(self, text: str) -> str:
         return text if text in KINDS else self._words.word("kind", text)
@@ -178,19 +172,38 @@ class Texts:
     def _resource(self, name: str) -> str:
         if name.startswith(_CLASS_RESOURCE):
             return _CLASS_RESOURCE + self._words.word("name", name.removeprefix(_CLASS_RESOURCE))
-        return name
+        if re.fullmatch(public.RESOURCES, name):
+            return name
+        # The prefixes decide whether the scheduler counts a resource, and whether it is an extended one.
+        domain, slash, _ = name.partition("/")
+        word = self._words.word("key", name)
+        if slash:
+            return (
+                f"kubernetes.io/{word}"
+                if "kubernetes.io/" in name
+                else f"{self._resource_domain(domain)}/{word}"
+            )
+        return f"attachable-volumes-{word}" if name.startswith("attachable-volumes-") else word
+
+    def _resource_domain(self, domain: str) -> str:
+        if domain in public.RESOURCE_DOMAINS:
+            return domain
+        return ("requests." if domain.startswith("requests.") else "") + self._words.word("key", domain)
 
     def _driver(self, text: str) -> str:
-        known = text in KNOWN_DRIVERS or text.startswith("kubernetes.io/")
+        known = text in KNOWN_DRIVERS or text in public.PROVISIONERS
         return text if known else self._words.word("driver", text)
 
     def _qualified(self, name: str) -> str:
         """Return the name of an attribute or capacity; its domain is that of a driver, or names none."""
         domain, slash, own = name.rpartition("/")
-        return f"{self._driver(domain)}/{own}" if slash else name
+        if not self.opaque and own not in self._selected and domain != STANDARD_ATTRIBUTES:
+            own = self._words.word("identifier", own)
+        return f"{self._driver(domain)}/{own}" if slash else own
 
     def _expression(self, text: str) -> str:
         selector = Selector(text)
+        self._selected.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
         if selector.opaque and not self._words.settled:
             self.opaque[text] = None
         return selector.rewritten(self._driver, lambda word: self._words.word("attribute", word))
@@ -203,7 +216,7 @@ class Texts:
         return f"aws:///{self._words.word('ebs' if _EBS.fullmatch(last) else 'name', last)}"
 
     def _priority(self, text: str) -> str:
-        return text if text.startswith(_SYSTEM_CLASS) else self._words.word("priority", text)
+        return text if text in _SYSTEM_CLASSES else self._words.word("priority", text)
 
     def _annotations(self, annotations: dict[str, Any]) -> dict[str, Any]:
         return {
@@ -224,7 +237,7 @@ class Texts:
         if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
-            return ",".join(name for name in text.split(",") if name.startswith("kubernetes.io/"))
+            return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)
         if key in (REVISION, COMPLETION_INDEX, RUNS_FOR):
             return text if int64(text) is not None else ""
         return ""

@@ -12,6 +12,7 @@ from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_request
 from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
+from ..parsing.lean import keep_stored
 from ..parsing.unknown_fields import Part, shape_of, spellings
 from .roles import DROP, NAMES_OF_THEIR_OWN, holds_text, role_of
 from .texts import Texts
@@ -38,7 +39,7 @@ def rewritten(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> d
     own = NAMES_OF_THEIR_OWN.get(kind)
     if own is not None and isinstance(name, str):
         written["metadata"]["name"] = texts.rewritten(own, name)
-    return written
+    return keep_stored(raw, written)
 
 
 def _current(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -26,11 +26,12 @@ CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
     "name": lambda number: f"name-{number}",
     "attribute": lambda number: f"value-{number}",
     "value": lambda number: f"value-{number}",
+    "identifier": lambda number: f"attribute{number}",
     "key": lambda number: f"key-{number}",
 }
 """Category to how its words look, by number. A text of several that are not apart is of the first."""
 
-_APART: Final = frozenset(("priority", "scheduler", "image", "ip", "iqn", "kind", "key"))
+_APART: Final = frozenset(("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier"))
 """Categories whose texts are compared with none of another category; each has words of its own."""
 
 _OF_DEVICES: Final = frozenset(("driver", "attribute"))

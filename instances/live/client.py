@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 import orjson
 
 from ...models.errors import KubestowError
-from ..parsing.files import unpack
+from ..parsing.compression import unpack
 from .redaction import redacted
 
 TRIES: Final = 6

@@ -26,7 +26,7 @@ def read_documents(
     InputError
         If the content is neither JSON nor YAML.
     """
-    content = _as_utf8(file, content)
+    content = as_utf8(file, content)
     start = content[:_START].lstrip()
     if start[:1] not in (b"{", b"["):
         yield from read_yaml(file, content, watch)
@@ -65,6 +65,8 @@ def the_document(file: str, content: bytes, what: str) -> Any:
 _START = 4096
 _PIECE = 1 << 20
 _SEPARATOR = re.compile(rb"^---[ \t]*\r?$", re.MULTILINE)
+_LOG_START = re.compile(rb"\n==== START logs for ([^\r\n]+ ====)")
+_UTF16 = re.compile(rb"\0?(?:[\t-~]\0){4}")
 _JSON = re.compile(rb'[\[{]\s*["{\[]')
 
 _ENCODINGS = (
@@ -74,16 +76,34 @@ _ENCODINGS = (
 )
 
 
-def _as_utf8(file: str, content: bytes) -> bytes:
-    """Drop a byte order mark; some shells write their output in UTF-16."""
-    mark, encoding = next((pair for pair in _ENCODINGS if content.startswith(pair[0])), (b"", "utf-8"))
+def as_utf8(file: str, content: bytes) -> bytes:
+    """Return UTF-8 or UTF-16 text as UTF-8, without byte order marks and embedded container logs."""
+    unmarked = "utf-8"
+    if _UTF16.match(content):
+        unmarked = "utf-16-le" if content[0] else "utf-16-be"
+    mark, encoding = next((pair for pair in _ENCODINGS if content.startswith(pair[0])), (b"", unmarked))
     content = content[len(mark) :]
-    if encoding == "utf-8" and _is_utf8(content):
-        return content
     try:
-        return content.decode(encoding).encode()
+        # Logs go before the UTF-8 check: they can hold any bytes.
+        content = _without_logs(file, content if encoding == "utf-8" else content.decode(encoding).encode())
+        return content if _is_utf8(content) else content.decode().encode()
     except UnicodeDecodeError as error:
         raise InputError(file, "", "", f"is not text in UTF-8: byte {error.start} cannot be read") from None
+
+
+def _without_logs(file: str, content: bytes) -> bytes:
+    """Blank the logs in the output of `kubectl cluster-info dump`, keeping line numbers."""
+    parts: list[bytes] = []
+    position = 0
+    while start := _LOG_START.search(content, position):
+        marker = b"==== END logs for " + start[1]
+        end = content.find(marker, start.end())
+        if end < 0:
+            raise InputError(file, "", "", "is cut off inside a container log; dump the cluster again")
+        parts += content[position : start.start()], b"\n" * content.count(b"\n", start.start(), end)
+        position = end + len(marker)
+    parts.append(content[position:].partition(b"\nCluster info dumped to ")[0])
+    return b"".join(parts)
 
 
 def _is_utf8(content: bytes) -> bool:

@@ -1,33 +1,31 @@
 """From the paths that a user names to the bytes of each file.
 
 A folder is read with all below it: what is hidden is left out, links are followed, and what cannot be looked
-into is an error, since an object that is missing changes the answer. What a gzip file unpacks to has a limit,
-so that a small file cannot fill the memory.
+into is an error, since an object that is missing changes the answer. An archive is read like a folder.
 """
 
+import io
 import os
 import stat
 import sys
-import zlib
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO, Final, NoReturn
 
 from ...models.errors import InputError, KubestowError
 from ...models.progress import ProgressListener, unwatched
+from .archives import is_archive, is_manifest_name, read_archive
+from .compression import unpack
 
 STANDARD_INPUT = "-"
-_SUFFIXES = (".yaml", ".yml", ".json")
-_GZIP = b"\x1f\x8b"
 _TO_NOTHING: Final = "is a link to a file or folder that does not exist"
-_WITH_HEADER: Final = 31
-_MIB: Final = 1 << 20
-# Manifests shrink to a tenth or a fiftieth; a thousandth is what gzip can do.
-_PIECE: Final = 1 << 16
-_PORTION: Final = 4 * _MIB
-_USUAL: Final = 64 * _MIB
-_MOST_TIMES: Final = 200
-_MOST: Final = 2048 * _MIB
+_PORTION: Final = 4 << 20
+
+
+class MemberName(str):
+    """The name of a file found in a folder or archive. Unlike a file the user named, it may be skipped."""
+
+    __slots__ = ()
 
 
 def read_files(
@@ -46,16 +44,29 @@ def read_files(
         if not str(path):
             raise KubestowError("an empty argument names no file or folder; the current folder is '.'")
         if str(path) == STANDARD_INPUT:
-            yield STANDARD_INPUT, unpack(STANDARD_INPUT, _read(sys.stdin.buffer, STANDARD_INPUT, 0, watch))
+            yield from _contents(STANDARD_INPUT, sys.stdin.buffer, 0, watch)
             continue
         for file in _expand(Path(path)):
-            name = str(file)
+            name = str(file) if file == Path(path) else MemberName(file)
             try:
                 with file.open("rb") as stream:
-                    content = _read(stream, name, os.fstat(stream.fileno()).st_size, watch)
+                    yield from _contents(name, stream, os.fstat(stream.fileno()).st_size, watch)
             except OSError as error:
                 raise InputError(name, "", "", f"cannot be read: {_reason(error)}") from None
+
+
+def _contents(
+    name: str, stream: IO[bytes], size: int, watch: ProgressListener
+) -> Iterator[tuple[str, bytes]]:
+    """Yield the file itself, or the members of an archive."""
+    if not (size and stream.seekable() and is_archive(stream)):
+        content = _read(stream, name, size, watch)
+        stream = io.BytesIO(content)
+        if not is_archive(stream):
             yield name, unpack(name, content)
+            return
+    for member, content in read_archive(name, stream):
+        yield MemberName(member), content
 
 
 def _read(stream: IO[bytes], name: str, size: int, watch: ProgressListener) -> bytes:
@@ -117,41 +128,14 @@ def _manifests(folder: Path) -> Iterator[Path]:
             continue
         seen.add((status.st_dev, status.st_ino))
         folders[:] = [name for name in folders if not name.startswith(".")]
-        for path in (Path(here, name) for name in files if not name.startswith(".")):
+        for path in (
+            Path(here, name) for name in files if not name.startswith(".") and not name.endswith(".log")
+        ):
             try:
                 status = path.stat()
             except FileNotFoundError:
                 raise InputError(str(path), "", "", _TO_NOTHING) from None
             except OSError as error:
                 refuse(error)
-            if path.name.lower().removesuffix(".gz").endswith(_SUFFIXES) and stat.S_ISREG(status.st_mode):
+            if is_manifest_name(path.name) and stat.S_ISREG(status.st_mode):
                 yield path
-
-
-def unpack(name: str, content: bytes) -> bytes:
-    """Unpack gzip data, of several members too; other data is returned as it is."""
-    if not content.startswith(_GZIP):
-        return content
-    parts: list[bytes] = []
-    size = 0
-    member = zlib.decompressobj(_WITH_HEADER)
-    for start in range(0, len(content), _PIECE):
-        piece = content[start : start + _PIECE]
-        while piece:
-            if member.eof:
-                piece = piece.lstrip(b"\0")  # what pads the data between members, or after the last
-                if not piece:
-                    break
-                member = zlib.decompressobj(_WITH_HEADER)
-            try:
-                parts.append(member.decompress(piece))
-            except zlib.error:
-                raise InputError(name, "", "", "is not whole gzip data") from None
-            piece = member.unused_data
-            size += len(parts[-1])
-            if size > min(_MOST, max(_USUAL, _MOST_TIMES * (start + _PIECE))):
-                message = f"gzip data that unpacks to {size // _MIB} MiB and more is too much to read"
-                raise InputError(name, "", "", message)
-    if not member.eof:
-        raise InputError(name, "", "", "is not whole gzip data")
-    return b"".join(parts)

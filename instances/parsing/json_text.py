@@ -61,9 +61,9 @@ def _lines_apart(content: bytes) -> Iterator[tuple[int, int]]:
     In JSON a comma stands between a map that closes and one that opens, and no text holds a line break.
     """
     start = 0
-    while (found := content.find(b"}\n{", start)) >= 0:
-        yield start, found + 1
-        start = found + 2
+    for found in re.finditer(rb"\}[\r\n]+\{", content):
+        yield start, found.start() + 1
+        start = found.end() - 1
     yield start, len(content)
 
 

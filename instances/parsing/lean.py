@@ -1,61 +1,80 @@
-"""Objects without the fields that no model reads: most of what an API server sends.
+"""Reducing raw objects to an allow-list: the fields that the models read.
 
-What is unknown to the models' release of Kubernetes stays, so that the reader can still tell of it. Of what
-is behind a volume only the field's name is read, and only that stays.
+An unknown field keeps its name and loses its value, so that the loader can still report it. So does a volume
+source that no plugin looks into.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from pydantic import BaseModel
 
 from ...models.kubernetes.annotations import READ_ANNOTATIONS
+from ...models.kubernetes.config import ARGUMENTS, PluginConfig
 from ...models.kubernetes.meta import ObjectMeta
+from ...models.kubernetes.resource_api import DeviceRequest, ExactDeviceRequest
+from ...models.kubernetes.scheduling import WorkloadTemplateReference
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
-from ...models.kubernetes.volumes import Volume
-from .unknown_fields import Shape, shape_of
+from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
+from .recognition import is_stored
+from .unknown_fields import shape_of
 
-# Fields of earlier versions that models read although they keep nothing under that name.
-_READ_EARLY: Final[Mapping[str, frozenset[str]]] = {
-    "Device": frozenset(("basic",)),
-    "DeviceRequest": UNREAD_FIELDS["DeviceRequest"],
-    "PodGroupSpec": UNREAD_FIELDS["PodGroupSpec"],
-    "CompositePodGroupSpec": UNREAD_FIELDS["CompositePodGroupSpec"],
-    "ObjectMeta": frozenset(("generateName",)),
-}
-_UNREAD: Final = {name: fields - _READ_EARLY.get(name, frozenset()) for name, fields in UNREAD_FIELDS.items()}
-_SOURCES: Final = (Volume, PersistentVolumeSpec)
+FieldFilter = Callable[[type[BaseModel], str], bool]
+
+# Fields that are read although the models store nothing under that name.
+_ALSO_READ: Final = frozenset(("basic", "generateName"))
+_EARLY_REFERENCES: Final = ("podGroupTemplateRef", "workload")
 
 
-def lean(model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what is left of a raw object that a model reads; the object itself stays as it is."""
-    return _lean(shape_of(model), raw)
+def lean(model: type[BaseModel], raw: Mapping[str, Any], drop: FieldFilter | None = None) -> dict[str, Any]:
+    """Return a copy of a raw object with the fields that its model reads, except those `drop` selects."""
+    return keep_stored(raw, _lean(model, raw, drop))
 
 
-def _lean(shape: Shape, raw: Mapping[str, Any]) -> dict[str, Any]:
-    unread = _UNREAD.get(shape.model.__name__, frozenset())
-    sources = shape.model in _SOURCES
+def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
+    """Keep the reduced copy of a stored object exempt from creation rules."""
+    if not is_stored(reduced) and is_stored(raw) and isinstance(reduced.get("metadata"), dict):
+        reduced["metadata"]["resourceVersion"] = "0"
+    return reduced
+
+
+def _lean(model: type[BaseModel], raw: Any, drop: FieldFilter | None) -> Any:
+    if isinstance(raw, list):
+        return [_lean(model, item, drop) for item in raw]
+    if not isinstance(raw, dict):
+        return raw
+    shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
     kept: dict[str, Any] = {}
     for field, value in raw.items():
-        if field in unread:
-            if sources and value is not None:
-                kept[field] = {}
+        if field not in shape.known:
+            kept[field] = None
+        elif field in unread and field not in _ALSO_READ:
+            kept |= _unread(model, field, value, drop)
+        elif drop and drop(model, field):
             continue
-        part = shape.parts.get(field)
-        if part is not None:
-            value = _lean_part(part.shape, value, part.is_map)
-        elif field == "annotations" and shape.model is ObjectMeta and isinstance(value, dict):
-            value = {key: text for key, text in value.items() if key in READ_ANNOTATIONS}
-        kept[field] = value
+        elif part := shape.parts.get(field):
+            if part.is_map and isinstance(value, dict):
+                kept[field] = {key: _lean(part.shape.model, item, drop) for key, item in value.items()}
+            else:
+                kept[field] = _lean(part.shape.model, value, drop)
+        elif model is PluginConfig and field == "args":
+            arguments = ARGUMENTS.get(str(raw.get("name")))
+            kept[field] = _lean(arguments, value, drop) if arguments else {}
+        elif model is ObjectMeta and field == "annotations" and isinstance(value, dict):
+            kept[field] = {key: text for key, text in value.items() if key in READ_ANNOTATIONS}
+        elif isinstance(value, dict):
+            kept[field] = {key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()}
+        else:
+            kept[field] = value
     return kept
 
 
-def _lean_part(shape: Shape, value: Any, is_map: bool) -> Any:
-    if isinstance(value, list):
-        return [_lean(shape, item) if isinstance(item, dict) else item for item in value]
-    if not isinstance(value, dict):
-        return value
-    if is_map:
-        return {key: _lean(shape, item) if isinstance(item, dict) else item for key, item in value.items()}
-    return _lean(shape, value)
+def _unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
+    """Return what remains of a field outside the model: an earlier API's spelling, or a source's name."""
+    if model is DeviceRequest:
+        return _lean(ExactDeviceRequest, {field: value}, drop)
+    if field in _EARLY_REFERENCES:
+        return {field: _lean(WorkloadTemplateReference, value, drop)}
+    is_source = model in (Volume, PersistentVolumeSpec) and field in VOLUME_SOURCES
+    return {field: {}} if is_source and value is not None else {}

@@ -14,7 +14,17 @@ from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, unwatched
 from ...models.validation import check, check_new, read, title
 from ..clock import Clock
-from .json_lists import Items
+from .documents import read_documents
+from .files import MemberName
+from .recognition import (
+    SEQUENCES,
+    is_manifest,
+    is_stored,
+    resembles_manifest,
+    resource_version,
+    untyped_items,
+    with_kind,
+)
 from .simulator_export import as_list
 from .unknown_fields import UnknownFields, explained
 
@@ -33,7 +43,7 @@ class Objects:
     watch : ProgressListener
         Hears of the objects validated.
     hear : callable, optional
-        Takes the model and the raw form of each object that is read.
+        Takes each object that is read and its raw form; a newer copy of an object is passed again.
 
     Attributes
     ----------
@@ -41,6 +51,8 @@ class Objects:
         Kinds that are not read, with how many objects of each.
     unknown : UnknownFields
         Fields that the API does not have where they stand.
+    skipped : list of str
+        Files in folders and archives that hold no Kubernetes objects.
     clock : Clock
         The newest timestamp of the objects that are read.
     """
@@ -48,7 +60,7 @@ class Objects:
     def __init__(
         self,
         watch: ProgressListener = unwatched,
-        hear: Callable[[type, dict[str, Any]], object] | None = None,
+        hear: Callable[[AnyObject, dict[str, Any]], object] | None = None,
     ) -> None:
         self._watch = watch
         self._hear = hear
@@ -56,9 +68,54 @@ class Objects:
         self.unknown = UnknownFields()
         self.clock = Clock()
         self._kept = Kept()
-        self._items: dict[type, list[tuple[str, Any]]] = {}
+        self._items: dict[type, dict[str, tuple[str, Any]]] = {}
+        self._versions: dict[tuple[str, str], int] = {}
+        self._changed: set[tuple[str, str]] = set()
+        self.skipped: list[str] = []
         self._known: dict[tuple[str, str], tuple[str, str, Any]] = {}
         self._generated: Counter[tuple[str, str]] = Counter()
+
+    def add_file(self, file: str, content: bytes) -> bool:
+        """Add the documents of a file, and return whether it has any.
+
+        A member of a folder or archive is skipped if nothing in it looks like a Kubernetes object.
+
+        Raises
+        ------
+        InputError
+            If a manifest is damaged; see `add`.
+        """
+        member, found = isinstance(file, MemberName), False
+        foreign: tuple[Any, str] | None = None
+        try:
+            for number, document in enumerate(read_documents(file, content, self._watch, in_slices=True), 1):
+                if document is None or (member and untyped_items(document) == []):
+                    continue
+                if member and not is_manifest(as_list(file, document)):
+                    foreign = foreign or (document, f"document {number}")
+                else:
+                    found = True
+                    self.add(file, document, f"document {number}")
+        except InputError:
+            if found or not member or resembles_manifest(file, content):
+                raise
+            self.skipped.append(file)
+            return False
+        if foreign and found:
+            self.add(file, *foreign)  # next to real objects it is damage, which `add` reports
+        elif foreign:
+            self.skipped.append(file)
+        return found
+
+    def notes(self) -> list[str]:
+        """Describe what was left out: files, outdated copies of objects, unknown fields."""
+        notes = []
+        if self.skipped:
+            notes.append(f"skipped files that are not readable Kubernetes objects: {first_few(self.skipped)}")
+        if self._changed:
+            names = first_few(sorted(map(" ".join, self._changed)))
+            notes.append(f"using the newest copy of objects that changed during the dump: {names}")
+        return [*notes, *self.unknown.notes()]
 
     def add(self, file: str, document: Any, place: str) -> None:
         """Add a document: an object, a list of objects, or nothing.
@@ -87,7 +144,9 @@ class Objects:
             for number, (where, kind, version, raw) in enumerate(_unroll(file, document, place), 1):
                 self._add(file, where, kind, version, raw)
                 if number % OBJECTS_UNHEARD == 0:
-                    self._watch("validating: objects", number, len(document["items"]))
+                    self._watch(
+                        "validating: objects", number, len(untyped_items(document) or document["items"])
+                    )
         except RecursionError:
             raise InputError(file, where, "", "is nested too deeply") from None
 
@@ -102,22 +161,36 @@ class Objects:
             item = read(model, raw, file, self._kept)
         except InputError as error:
             raise explained(error, model, raw) from None
-        check_new(item, file)
+        stored = is_stored(raw)
+        if not stored:
+            check_new(item, file)
         if isinstance(item, Pod):
             item = default_pod(item)
-        check(item, file)
+        check(item, file, stored=stored)
         self.clock.look_at(raw)
         self.unknown.look_at(model, raw, lambda: f"{file}: {title(item)}")
-        known = self._known.get((kind, item.key))
-        if known is None:
+        if self._is_newest(file, place, item, raw):
             self.include(file, item, place)
             if self._hear is not None:
-                self._hear(model, raw)
-        elif known[2] != item:
-            earlier = " ".join(part for part in (known[0], known[1]) if part)
+                self._hear(item, raw)
+
+    def _is_newest(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
+        """Whether to keep an object. Collectors such as must-gather save some twice, at different times."""
+        key = (item.kind, item.key)
+        version = resource_version(raw) if isinstance(file, MemberName) else 0
+        before = self._versions.get(key, 0)
+        if version > before:
+            self._versions[key] = version
+        known = self._known.get(key)
+        if known is None or known[2] == item:
+            return known is None
+        if not version or not before or version == before:
+            earlier = " ".join(part for part in known[:2] if part)
             raise InputError(
                 file, title(item), "", f"stands at {place} and, with other content, in {earlier}"
             )
+        self._changed.add(key)
+        return version > before
 
     def _named(self, kind: str, raw: dict[str, Any]) -> dict[str, Any]:
         """Return an object with a name of its own where the manifest leaves that to the API server."""
@@ -134,7 +207,7 @@ class Objects:
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object that is known to be right and new."""
         self._known[item.kind, item.key] = (file, place, item)
-        self._items.setdefault(type(item), []).append((file, item))
+        self._items.setdefault(type(item), {})[item.key] = (file, item)
 
     def has(self, kind: str, key: str) -> bool:
         """Whether there is an object of this kind and key."""
@@ -142,17 +215,24 @@ class Objects:
 
     def of(self, model: type[T]) -> tuple[T, ...]:
         """Return the objects of a kind."""
-        return tuple(item for _, item in self._items.get(model, ()))
+        return tuple(item for _, item in self._items.get(model, {}).values())
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return the objects of a kind, each after its file."""
-        return list(self._items.get(model, ()))
+        return list(self._items.get(model, {}).values())
+
+
+def first_few(names: list[str], shown: int = 3) -> str:
+    """List the first names and count the rest."""
+    return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
 
 
 def _unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str, dict[str, Any]]]:
     """Yield place, kind, apiVersion and content of each object; a list's items may leave both to the list."""
     if document is None:
         return
+    if (untyped := untyped_items(document)) is not None:
+        document = {"apiVersion": "v1", "kind": "List", "items": untyped}
     if not isinstance(document, dict):
         raise InputError(
             file, place, "", "is no Kubernetes object (a map with apiVersion, kind and metadata)"
@@ -161,6 +241,12 @@ def _unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, st
         raise InputError(
             file, place, "", "is an answer of kubestow, not the Kubernetes objects that it was made from"
         )
+    if not document.get("kind") and (
+        is_stored(document) or (isinstance(file, MemberName) and "apiVersion" not in document)
+    ):
+        document = with_kind(document)
+    if isinstance(file, MemberName) and document.get("kind") and not is_manifest(document):
+        document = {"apiVersion": "unknown/v1", **document}  # discovery data; counted as an ignored kind
     for field in ("kind", "apiVersion"):
         value = document.get(field)
         if value in (None, ""):
@@ -172,9 +258,12 @@ def _unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, st
     if not kind.endswith("List") or not (kind == "List" or "items" in document):
         yield place, kind, version, document
         return
-    if items is not None and not isinstance(items, (list, tuple, Items)):
+    if items is not None and not isinstance(items, SEQUENCES):
         raise InputError(file, place, "items", "must be a list")
     inherited = {} if kind == "List" else {"kind": kind.removesuffix("List"), "apiVersion": version}
     for index, item in enumerate(items if items is not None else ()):
-        whole = {**inherited, **item} if inherited and isinstance(item, dict) else item
+        if inherited and isinstance(item, dict):
+            whole = item | {field: item.get(field) or value for field, value in inherited.items()}
+        else:
+            whole = with_kind(item)
         yield from _unroll(file, whole, f"{place} items[{index}]")

@@ -1,13 +1,16 @@
 """Rows of CSV files, with complaints that name file, row and column."""
 
 import csv
+import io
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NoReturn
 
 from ...models.errors import InputError
+from .documents import as_utf8
 
 # As many as an int64 has.
 _DIGITS = 18
+_HEADING_WITHIN = 20
 
 
 class Row:
@@ -35,7 +38,7 @@ class Row:
 
 
 def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Iterator[Row]:
-    """Yield the rows below the heading of a file, which is row 1.
+    """Yield the rows below the heading of a file separated by commas, semicolons or tabs.
 
     Parameters
     ----------
@@ -49,21 +52,18 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
     InputError
         For a file that is not CSV, lacks a column or repeats a name.
     """
-    try:
-        lines = content.decode("utf-8-sig").splitlines()
-    except UnicodeDecodeError as error:
-        message = f"is not text in UTF-8: byte {error.start} cannot be read"
-        raise InputError(path, "", "", message) from None
-    reader = csv.reader(lines, strict=True)
+    lines = io.StringIO(as_utf8(path, content).decode(), newline=None).readlines()
+    start, delimiter = _find_heading(lines, columns)
+    reader = csv.reader([""] * start + lines[start:], delimiter=delimiter, skipinitialspace=True, strict=True)
     seen: dict[str, int] = {}
     heading: list[str] = []
     try:
-        heading = [cell.strip() for cell in next(reader, [])]
+        heading = [_column(cell) for cell in next(filter(None, reader), [])]
         missing = [column for column in columns if column not in heading]
         if missing:
-            raise InputError(path, "row 1", missing[0], "no such column in the heading")
+            raise InputError(path, f"row {start + 1}", missing[0], "no such column in the heading")
         for cells in reader:
-            if not cells:
+            if not "".join(cells).strip():
                 continue
             row = Row(path, reader.line_num, dict(zip(heading, cells, strict=False)))
             if len(cells) != len(heading):
@@ -77,3 +77,16 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
             yield row
     except csv.Error as error:
         raise InputError(path, f"row {reader.line_num}", "", f"is not CSV: {error}") from None
+
+
+def _column(cell: str) -> str:
+    return cell.strip().strip('"').lower().replace(" ", "_")
+
+
+def _find_heading(lines: Sequence[str], columns: Sequence[str]) -> tuple[int, str]:
+    """Return the line and delimiter that name the most columns; spreadsheets put titles above the heading."""
+    return max(
+        ((row, delimiter) for row in range(min(len(lines), _HEADING_WITHIN)) for delimiter in ",;\t"),
+        key=lambda choice: len({*map(_column, lines[choice[0]].split(choice[1]))} & {*columns}),
+        default=(0, ","),
+    )

@@ -14,6 +14,7 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.validation import check, read
 from ..clock import DEFAULT_START, EPOCH
 from ..crowds import refuse_crowds
+from ..expand import EXPAND_HINT
 from ..parsing.documents import the_document
 from ..parsing.field_reader import REQUIRED, Section
 from ..parsing.files import read_file
@@ -101,6 +102,8 @@ class _Loader:
             snapshot = self._cluster(own, start, gates)
         else:
             snapshot = self._other_cluster(gates)
+        # Simulated controllers create their own pods.
+        snapshot = replace(snapshot, notes=tuple(n for n in snapshot.notes if not n.endswith(EXPAND_HINT)))
         refuse_crowds(snapshot, self._file)
         configuration = _configuration(scheduler)
         if configuration is not None:

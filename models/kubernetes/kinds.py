@@ -1,69 +1,21 @@
-"""The one list of the kinds that kubestow reads."""
+"""The model of each kind that kubestow reads."""
 
+from . import config, controllers, node, pod, policy, resource_api, scheduling, snapshot_info, storage
 from .config import KubeSchedulerConfiguration
-from .controllers import (
-    DaemonSet,
-    Deployment,
-    Job,
-    Namespace,
-    ReplicaSet,
-    ReplicationController,
-    Service,
-    StatefulSet,
-)
+from .kind_names import KIND_NAMES
 from .meta import KubeObject
-from .node import Node
-from .pod import Pod
-from .policy import PodDisruptionBudget
-from .resource_api import DeviceClass, DeviceTaintRule, ResourceClaim, ResourceClaimTemplate, ResourceSlice
-from .scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from .snapshot_info import SnapshotInfo
-from .storage import (
-    CSIDriver,
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    VolumeAttachment,
-)
 
-_CLASSES: tuple[type[KubeObject] | type[KubeSchedulerConfiguration], ...] = (
-    Node,
-    Pod,
-    Namespace,
-    PriorityClass,
-    PodDisruptionBudget,
-    Workload,
-    PodGroup,
-    CompositePodGroup,
-    ResourceSlice,
-    ResourceClaim,
-    ResourceClaimTemplate,
-    DeviceClass,
-    DeviceTaintRule,
-    Service,
-    ReplicaSet,
-    StatefulSet,
-    ReplicationController,
-    Deployment,
-    Job,
-    DaemonSet,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    CSINode,
-    CSIDriver,
-    CSIStorageCapacity,
-    VolumeAttachment,
-    KubeSchedulerConfiguration,
-    SnapshotInfo,
-)
+_MODULES = (config, controllers, node, pod, policy, resource_api, scheduling, snapshot_info, storage)
 
 KINDS: dict[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = {
-    model.model_fields["kind"].default: model for model in _CLASSES
+    kind: next(getattr(module, kind) for module in _MODULES if hasattr(module, kind)) for kind in KIND_NAMES
 }
 """Kind to class, for every kind that is read."""
+
+API_GROUPS = frozenset(
+    model.model_fields["api_version"].default.rpartition("/")[0] for model in KINDS.values()
+)
+"""The API groups of those kinds; the core group is the empty string."""
 
 
 def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedulerConfiguration] | None:

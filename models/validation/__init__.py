@@ -102,7 +102,7 @@ def check_new(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
             raise InputError(file, title(item), respell(item, fault.field), fault.message)
 
 
-def check(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
+def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: bool = False) -> None:
     """Raise the first fault of an object whose defaults are filled in.
 
     Raises
@@ -111,4 +111,7 @@ def check(item: KubeObject | KubeSchedulerConfiguration, file: str) -> None:
         If the API server would refuse the object.
     """
     for fault in faults(item):
+        # Older API servers store a StatefulSet without validating its pod spec, and reject its pods instead.
+        if stored and item.kind == "StatefulSet" and fault.field.startswith("spec.template.spec."):
+            continue
         raise InputError(file, title(item), respell(item, fault.field), fault.message)

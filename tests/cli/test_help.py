@@ -150,7 +150,7 @@ def test_help_has_all_commands_of_a_dump():
 
 def test_a_dump_has_every_kind_that_is_read():
     resources = ",".join(DUMP_TO_FILE)
-    made_by_hand = {"KubeSchedulerConfiguration", "SnapshotInfo", "DeviceTaintRule"}
+    made_by_hand = {"KubeSchedulerConfiguration", "SnapshotInfo"}
     assert all(resource(kind) in resources for kind in set(KINDS) - made_by_hand)
 
 

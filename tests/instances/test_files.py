@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kubestow.instances import catalogue, expand, scenarios
 from kubestow.instances.manifests import load_snapshot, snapshot_of
-from kubestow.instances.parsing import files
+from kubestow.instances.parsing import compression, files
 from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.files import read_files
 from kubestow.models.errors import InputError, KubestowError
@@ -114,11 +114,11 @@ def test_a_small_file_that_unpacks_to_very_much_is_refused(tmp_path, content):
 
 
 def test_a_large_file_may_unpack_to_much(monkeypatch):
-    monkeypatch.setattr(files, "_USUAL", 1000)
+    monkeypatch.setattr(compression, "_USUAL", 1000)
     text = "".join(f"{number} is {number**9}\n" for number in range(5000)).encode()
     assert len(text) > 100 * 1000
     assert files.unpack("f", gzip.compress(text)) == text
-    monkeypatch.setattr(files, "_MOST", 5000)
+    monkeypatch.setattr(compression, "MAX_UNPACKED", 5000)
     with pytest.raises(InputError, match="too much to read"):
         files.unpack("f", gzip.compress(text))
 

@@ -232,7 +232,7 @@ def test_running_production_pods_pass_the_filters_on_their_nodes(seed):
         pod["spec"].setdefault("tolerations", []).append({"key": pod["spec"].pop("nodeName")})
         pod["spec"]["priority"] = -number
         pod["status"] = {}
-    assert len(ks.solve(ks.Cluster(snapshot_of(objects)), scheduler="greedy").placed) == len(pods) > 0
+    assert len(ks.greedy(ks.Cluster(snapshot_of(objects))).placed) == len(pods) > 0
 
 
 def test_production_mixes_every_constraint_family():

@@ -36,7 +36,7 @@ def pod(**spec):
 ROWS = [
     pytest.param(
         {**pod(), "metadata": {**META, "managedFields": [{"manager": "m"}], "finalizers": ["f"]}},
-        pod(),
+        {**pod(), "metadata": {**META, "resourceVersion": "0"}},
         id="Managed fields and finalizers go",
     ),
     pytest.param(
@@ -49,7 +49,7 @@ ROWS = [
         pod(volumes=[{"name": "v", "secret": {}, "hostPath": {}}]),
         id="Of sources of volumes that no plugin looks at the names stay",
     ),
-    pytest.param(pod(toplogy=1), pod(toplogy=1), id="What is unknown stays, to be told"),
+    pytest.param(pod(toplogy=1), pod(toplogy=None), id="An unknown field keeps only its name"),
     pytest.param(
         {**pod(), "metadata": {**META, "annotations": {"a": "b", "volume.kubernetes.io/selected-node": "n"}}},
         {**pod(), "metadata": {**META, "annotations": {"volume.kubernetes.io/selected-node": "n"}}},

@@ -12,7 +12,7 @@ from ...kubernetes.pod import Container, Pod, PodResourceClaim, PodSpec, PodTemp
 from ..faults import Fault, Faults, known
 from ..resources import name_faults
 from .metadata import map_faults
-from .names import address, label_name, object_name, port_name, qualified_name, spelled
+from .names import label_name, object_name, port_name, qualified_name, spelled
 from .placement import new_placement_faults
 from .resources import new_amount_faults, new_pod_level_faults, new_resource_faults
 from .volumes import new_volume_faults
@@ -73,7 +73,6 @@ def _container_faults(spec: PodSpec, path: str) -> Faults:
             yield from new_resource_faults(container.resources, f"{where}.resources")
             for number, port in enumerate(container.ports):
                 yield from spelled(port.name, port_name, f"{where}.ports[{number}].name")
-                yield from spelled(port.host_ip, address, f"{where}.ports[{number}].hostIP")
 
 
 def _host_port_faults(spec: PodSpec, path: str) -> Faults:

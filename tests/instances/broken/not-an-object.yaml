@@ -1,2 +1,1 @@
-- apiVersion: v1
-  kind: Pod
+just some text

@@ -1,0 +1,47 @@
+"""Allow-lists of public names. A domain is not enough: anyone can put a label under kubernetes.io."""
+
+from typing import Final
+
+_KEYS_BY_PREFIX: Final = {
+    "": "job-name controller-uid controller-revision-hash pod-template-hash metadata.name",
+    "kubernetes.io/": "hostname os arch metadata.name",
+    "beta.kubernetes.io/": "os arch instance-type",
+    "topology.kubernetes.io/": "zone region rack block",
+    "failure-domain.beta.kubernetes.io/": "zone region",
+    "node-role.kubernetes.io/": "control-plane master",
+    "node.kubernetes.io/": (
+        "instance-type windows-build not-ready unreachable unschedulable memory-pressure disk-pressure "
+        "pid-pressure network-unavailable out-of-service exclude-from-external-load-balancers"
+    ),
+    "node.cloudprovider.kubernetes.io/": "uninitialized shutdown",
+    "app.kubernetes.io/": "name instance version component part-of managed-by",
+    "apps.kubernetes.io/": "pod-index",
+    "statefulset.kubernetes.io/": "pod-name",
+    "batch.kubernetes.io/": "job-name controller-uid job-completion-index",
+    "topology.": "ebs.csi.aws.com/zone gke.io/zone disk.csi.azure.com/zone cinder.csi.openstack.org/zone",
+}
+KEYS: Final = frozenset(prefix + name for prefix, names in _KEYS_BY_PREFIX.items() for name in names.split())
+"""Label and taint keys."""
+
+PROVISIONERS: Final = frozenset(
+    f"kubernetes.io/{name}"
+    for name in (
+        *("no-provisioner", "aws-ebs", "azure-disk", "azure-file", "cinder", "gce-pd"),
+        *("portworx-volume", "vsphere-volume"),
+    )
+)
+
+RESOURCES: Final = (
+    r"cpu|memory|pods|storage|ephemeral-storage|hugepages-\d+[KMGk]?i?"
+    r"|(nvidia|amd)\.com/gpu|nvidia\.com/mig-\d+g\.\d+gb|google\.com/tpu"
+)
+RESOURCE_DOMAINS: Final = ("nvidia.com", "amd.com", "google.com")
+
+API_VALUES: Final = (
+    r"|\d+%?|True|False|Unknown|Always|OnFailure|Never|Restart|RestartAllContainers"
+    r"|Pending|Running|Succeeded|Failed|Available|Bound|Released|Lost|Proposed|InProgress|Deferred|Infeasible"
+    r"|ReadWriteOnce|ReadOnlyMany|ReadWriteMany|ReadWriteOncePod|Filesystem|Block|Retain|Delete|Recycle"
+    r"|Immediate|WaitForFirstConsumer|IfHealthyBudget|AlwaysAllow|ClusterIP|NodePort|LoadBalancer"
+    r"|ExternalName|OrderedReady|Parallel|Recreate|RollingUpdate|Indexed|NonIndexed"
+)
+"""A pattern for the API's enumerations that the models hold as plain text."""

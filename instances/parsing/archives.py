@@ -1,0 +1,122 @@
+"""Reading manifests from tar and zip archives, without extracting anything to disk."""
+
+import gzip
+import io
+import stat
+import tarfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import PurePosixPath
+from typing import IO, Final, cast
+
+from ...models.errors import InputError
+from .compression import GZIP, MAX_UNPACKED, unpack, unpacked_limit
+
+_ZIP: Final = (b"PK\x03\x04", b"PK\x05\x06")
+_TAR_MAGIC: Final = slice(257, 263)
+_CHUNK: Final = 1 << 16
+_DAMAGED: Final = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError, OSError, ValueError)
+
+_Members = Iterator[tuple[str, int, Callable[[], IO[bytes] | None]]]
+
+
+def is_manifest_name(name: str) -> bool:
+    """Whether a file in a folder or archive is read."""
+    return name.lower().removesuffix(".gz").endswith((".yaml", ".yml", ".json"))
+
+
+def is_archive(stream: IO[bytes]) -> bool:
+    """Whether a seekable stream holds a zip, tar or gzipped tar archive."""
+    head = _head(stream)
+    if head.startswith(_ZIP):
+        return True
+    if head.startswith(GZIP):
+        try:
+            head = zlib.decompressobj(zlib.MAX_WBITS | 16).decompress(head, tarfile.BLOCKSIZE)
+        except zlib.error:
+            return False
+    return head[_TAR_MAGIC] in (b"ustar\0", b"ustar ") and b"\0" in head[: _TAR_MAGIC.start]
+
+
+def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
+    """Yield the manifests of an archive in the order of the extracted folder; only they are held in memory.
+
+    Raises
+    ------
+    InputError
+        If the archive is damaged, encrypted, too large or without manifests.
+    """
+    limit = unpacked_limit(stream.seek(0, io.SEEK_END))
+    left = min(limit, MAX_UNPACKED)
+    found: dict[PurePosixPath, bytes] = {}
+    members = _zip_members(stream) if _head(stream).startswith(_ZIP) else _tar_members(stream, limit)
+    try:
+        for member, size, open_member in members:
+            path = PurePosixPath(member.replace("\\", "/"))
+            if not is_manifest_name(member) or any(p.startswith(".") and p != ".." for p in path.parts):
+                continue
+            if size > left:
+                raise OverflowError
+            with open_member() or io.BytesIO() as file:
+                found[path] = unpack(f"{name}/{path}", file.read(size))
+            left -= len(found[path])
+    except OverflowError:
+        raise InputError(name, "", "", "unpacks to too much data; extract it and name the folder") from None
+    except RuntimeError:
+        message = "is encrypted or uses an unsupported compression; extract it and name the folder"
+        raise InputError(name, "", "", message) from None
+    except _DAMAGED:
+        raise InputError(name, "", "", "is a damaged or truncated archive; copy or create it again") from None
+    if not found:
+        raise InputError(name, "", "", "the archive holds no .yaml, .yml or .json file")
+    for path in sorted(found):
+        yield f"{name}/{path}", found.pop(path)
+
+
+def _head(stream: IO[bytes]) -> bytes:
+    stream.seek(0)
+    head = stream.read(_CHUNK)
+    stream.seek(0)
+    return head
+
+
+def _zip_members(stream: IO[bytes]) -> _Members:
+    with zipfile.ZipFile(stream) as archive:
+        for info in archive.infolist():
+            if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+                raise NotImplementedError  # zipfile cannot bound the output of the other methods
+            if not stat.S_ISLNK(info.external_attr >> 16):
+                yield info.filename, info.file_size, partial(archive.open, info)
+
+
+def _tar_members(stream: IO[bytes], limit: int) -> _Members:
+    source = gzip.GzipFile(fileobj=stream, mode="rb") if _head(stream).startswith(GZIP) else stream
+    limited = cast("IO[bytes]", _LimitedReader(source.read, limit))
+    with tarfile.open(fileobj=limited, mode="r|") as archive:
+        for info in archive:
+            if info.size > limit:
+                raise OverflowError
+            if info.isfile():
+                yield info.name, info.size, partial(archive.extractfile, info)
+        # tarfile takes a bad header for the end. A complete archive ends in zeros; reading them also
+        # verifies the gzip checksum.
+        rest = iter(partial(archive.fileobj.read, _CHUNK), b"")
+        if {any(chunk) for chunk in rest} != {False}:
+            raise tarfile.ReadError
+
+
+class _LimitedReader:
+    """Raises OverflowError once more than `limit` bytes have been read."""
+
+    def __init__(self, read: Callable[[int], bytes], limit: int) -> None:
+        self._read, self._left = read, limit
+
+    def read(self, size: int) -> bytes:
+        """Return the next bytes."""
+        data = self._read(size)
+        self._left -= len(data)
+        if self._left < 0:
+            raise OverflowError
+        return data

@@ -1,0 +1,48 @@
+"""Gzip decompression with a size limit, so that a small file cannot exhaust memory."""
+
+import zlib
+from typing import Final
+
+from ...models.errors import InputError
+
+GZIP: Final = b"\x1f\x8b"
+_WITH_HEADER: Final = 31
+_MIB: Final = 1 << 20
+_PIECE: Final = 1 << 16
+_USUAL: Final = 64 * _MIB
+_MOST_TIMES: Final = 200
+MAX_UNPACKED: Final = 2048 * _MIB
+
+
+def unpacked_limit(packed: int) -> int:
+    """Return how far data may expand. Manifests compress 10 to 50 times; gzip can reach 1000."""
+    return max(_USUAL, _MOST_TIMES * packed)
+
+
+def unpack(name: str, content: bytes) -> bytes:
+    """Unpack gzip data, of several members too; other data is returned as it is."""
+    if not content.startswith(GZIP):
+        return content
+    parts: list[bytes] = []
+    size = 0
+    member = zlib.decompressobj(_WITH_HEADER)
+    for start in range(0, len(content), _PIECE):
+        piece = content[start : start + _PIECE]
+        while piece:
+            if member.eof:
+                piece = piece.lstrip(b"\0")  # what pads the data between members, or after the last
+                if not piece:
+                    break
+                member = zlib.decompressobj(_WITH_HEADER)
+            try:
+                parts.append(member.decompress(piece))
+            except zlib.error:
+                raise InputError(name, "", "", "is not whole gzip data") from None
+            piece = member.unused_data
+            size += len(parts[-1])
+            if size > min(MAX_UNPACKED, unpacked_limit(start + _PIECE)):
+                message = f"gzip data that unpacks to {size // _MIB} MiB and more is too much to read"
+                raise InputError(name, "", "", message)
+    if not member.eof:
+        raise InputError(name, "", "", "is not whole gzip data")
+    return b"".join(parts)

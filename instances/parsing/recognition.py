@@ -1,0 +1,109 @@
+"""Recognising Kubernetes objects in dumps. Go clients write typed objects without `kind` and `apiVersion`."""
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ...models.kubernetes.kinds import API_GROUPS, KINDS
+from .json_lists import Items
+
+SEQUENCES: Final = (list, tuple, Items)
+
+_TEMPLATE: Final = "spec.template.spec.containers"
+_SELECTOR: Final = "spec.selector.matchLabels|spec.selector.matchExpressions"
+# The first kind wins whose fields are all present; `|` separates alternatives.
+_SIGNATURES: Final = {
+    "Pod": "spec.containers",
+    "Node": "status.allocatable|status.nodeInfo|status.capacity.cpu",
+    "Deployment": f"{_TEMPLATE} {_SELECTOR} spec.strategy",
+    "StatefulSet": f"{_TEMPLATE} spec.serviceName|spec.podManagementPolicy",
+    "Job": f"{_TEMPLATE} spec.backoffLimit|spec.parallelism|spec.completions",
+    "DaemonSet": f"{_TEMPLATE} spec.updateStrategy|status.desiredNumberScheduled",
+    "ReplicaSet": f"{_TEMPLATE} {_SELECTOR} spec.replicas",
+    "ReplicationController": f"{_TEMPLATE} spec.replicas",
+    "Service": "spec.clusterIP|spec.externalName|spec.sessionAffinity",
+    "Namespace": "spec.finalizers",
+    "PriorityClass": "value",
+    "PodDisruptionBudget": "spec.selector status.disruptionsAllowed|spec.minAvailable|spec.maxUnavailable",
+    "PersistentVolume": "spec.accessModes spec.capacity",
+    "PersistentVolumeClaim": "spec.accessModes spec.resources",
+    "StorageClass": "provisioner",
+    "CSINode": "spec.drivers",
+    "CSIDriver": "spec.attachRequired",
+    "CSIStorageCapacity": "storageClassName",
+    "VolumeAttachment": "spec.attacher",
+    "ResourceSlice": "spec.driver spec.pool",
+    "ResourceClaim": "spec.devices.requests",
+    "ResourceClaimTemplate": "spec.spec.devices",
+    "DeviceClass": "spec.selectors",
+    "DeviceTaintRule": "spec.taint",
+    "Workload": "spec.podGroupTemplates",
+    "CompositePodGroup": "spec.schedulingPolicy.gang.minGroupCount",
+    "PodGroup": "spec.schedulingPolicy",
+}
+_MANIFEST_KEY: Final = re.compile(rb"""\b(?:apiVersion|kind|metadata|items)["']?\s*:""")
+_API_VERSION: Final = re.compile(rb"""\bapiVersion["']?\s*:\s*["']?(?:([\w.-]+)/)?""")
+_MANIFEST_FILE: Final = re.compile(r"\b(?:nodes?|pods?)(?:/[^/]+)?\.(?:json|ya?ml)(?:\.gz)?$")
+
+
+def is_stored(raw: Mapping[str, Any]) -> bool:
+    """Whether an object has fields that only an API server sets, so that creation rules do not apply."""
+    fields = ("metadata.uid", "metadata.resourceVersion", "metadata.managedFields", "metadata.selfLink")
+    return any(_get(raw, path) for path in (*fields, "status.qosClass", "status.nodeInfo"))
+
+
+def resource_version(raw: Mapping[str, Any]) -> int:
+    """Return an object's resourceVersion, or 0 if it has none that can be compared."""
+    text = str(_get(raw, "metadata.resourceVersion"))
+    return int(text) if re.fullmatch(r"[0-9]{1,20}", text) else 0
+
+
+def with_kind(raw: Any) -> Any:
+    """Fill in a missing kind and apiVersion if the object's fields identify them."""
+    if not isinstance(raw, dict) or raw.get("kind") or "metadata" not in raw:
+        return raw
+    for kind, signature in _SIGNATURES.items():
+        if all(any(_get(raw, path) is not None for path in part.split("|")) for part in signature.split()):
+            version = raw.get("apiVersion") or KINDS[kind].model_fields["api_version"].default
+            return {**raw, "kind": kind, "apiVersion": version}
+    return raw
+
+
+def untyped_items(document: Any) -> Any:
+    """Return the items of an array or of a list without a kind; None for any other document."""
+    if isinstance(document, dict) and not document.get("kind"):
+        document = document.get("items")
+    return document if isinstance(document, SEQUENCES) else None
+
+
+def is_manifest(document: Any) -> bool:
+    """Whether a document is meant to hold Kubernetes objects, valid or not."""
+    items = untyped_items(document)
+    return any(_is_object(with_kind(item)) for item in ([document] if items is None else items))
+
+
+def resembles_manifest(file: str, content: bytes) -> bool:
+    """Whether a file that cannot be parsed may hold objects that are read.
+
+    Redaction often breaks the custom resources of a support bundle, and those are never read.
+    """
+    content = content.replace(b"\0", b"")  # UTF-16
+    groups = {group.decode() for group in _API_VERSION.findall(content)}
+    if "cluster-resources/custom-resources/" in file or (groups and not groups & API_GROUPS):
+        return False
+    return bool(_MANIFEST_FILE.search(file) or _MANIFEST_KEY.search(content))
+
+
+def _is_object(raw: Any) -> bool:
+    if not isinstance(raw, dict):
+        return False
+    if raw.get("apiVersion"):
+        return bool(raw.keys() & {"kind", "metadata", "spec"})
+    known = raw.get("kind") == "List" or str(raw.get("kind")).removesuffix("List") in KINDS
+    return known and bool(raw.keys() & {"metadata", "spec", "items"})
+
+
+def _get(value: Any, path: str) -> Any:
+    for name in path.split("."):
+        value = value.get(name) if isinstance(value, dict) else None
+    return value

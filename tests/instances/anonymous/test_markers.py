@@ -1,0 +1,85 @@
+"""A marker is planted in every string of every kind; only the documented ones may reach a snapshot."""
+
+import json
+import re
+from typing import get_origin
+
+import pytest
+from click.testing import CliRunner
+
+from kubestow.cli import main
+from kubestow.instances.anonymous.roles import holds_text
+from kubestow.instances.anonymous.secrets import without_secrets
+from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
+from kubestow.instances.anonymous.walk import fields_of
+from kubestow.instances.generators.registry import generate
+from kubestow.instances.manifests import snapshot_of
+from kubestow.instances.parsing.unknown_fields import shape_of
+from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
+from kubestow.models.kubernetes.kinds import KINDS
+from kubestow.models.kubernetes.upstream_fields import UNREAD_FIELDS
+
+KEPT = {
+    *("NodeStatus_declaredFeatures", "DeviceAttribute_version", "DeviceAttribute_versions"),
+    *("PluginRef_name", "PluginConfig_name", "SnapshotInfo_notes"),
+}
+
+
+def planted(model, form, parents=()):
+    unread = UNREAD_FIELDS.get(model.__name__, ())
+    raw = {name: {"secret": [form % "MARK_unread"]} for name in (*unread, "futureField")}
+    for (name, *_), annotation in fields_of(model):
+        text = form % f"MARK_{model.__name__}_{name}"
+        part = shape_of(model).parts.get(name)
+        if part and model not in parents:
+            value = planted(part.shape.model, form, (*parents, model))
+        elif holds_text(annotation):
+            value = "1" if re.search("Fraction|datetime", str(annotation)) else text
+        else:
+            continue
+        raw[name] = {dict: {text: value}, tuple: [value]}.get(get_origin(annotation), value)
+        if name == "annotations":
+            raw[name] |= dict.fromkeys(READ_ANNOTATIONS, text)
+    return raw
+
+
+def saved(form):
+    return without_secrets(
+        planted(model, form) | {"kind": kind, "apiVersion": model.model_fields["api_version"].default}
+        for kind, model in KINDS.items()
+    )
+
+
+def markers(objects):
+    return set(re.findall(r"MARK_(\w+)", json.dumps(list(objects))))
+
+
+@pytest.mark.parametrize(
+    "form", ["%s", "%s.node-restriction.kubernetes.io/x", "kubernetes.io/%s", "%s.k8s.io/zone", "system-%s"]
+)
+def test_anonymous_snapshot_keeps_only_documented_strings(form):
+    # A bare marker in CEL is an identifier. String literals have their own tests.
+    assert markers(anonymous(saved(form), Anonymiser())) == KEPT | {"CELDeviceSelector_expression"}
+
+
+def test_plain_snapshot_drops_unread_fields_and_driver_settings():
+    found = markers(saved("%s"))
+    assert "ObjectMeta_name" in found
+    assert not [
+        name for name in found if re.search("unread|_(parameters|volumeAttributes|config|message)$", name)
+    ]
+
+
+@pytest.mark.parametrize("flags", [[], ["--anonymise"]])
+def test_snapshot_command_drops_secrets_and_deep_fields(flags):
+    objects = generate("mixed")
+    by_kind = {item["kind"]: item for item in objects}
+    by_kind["StorageClass"]["parameters"] = {"password": "MARK"}
+    by_kind["DeviceClass"]["spec"]["config"] = [
+        {"opaque": {"driver": "a.example", "parameters": {"a": "MARK"}}}
+    ]
+    by_kind["Node"]["deep"] = json.loads("[" * 300 + '"MARK"' + "]" * 300)
+    result = CliRunner().invoke(main, ["snapshot", "-", *flags], input=json.dumps(objects))
+    assert result.exit_code == 0, result.output
+    assert "MARK" not in result.stdout
+    assert "omits DRA driver configuration" in snapshot_of([json.loads(result.stdout)]).notes[-1]
