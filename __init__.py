@@ -5,7 +5,7 @@
     ks.compare("cluster.json.gz")
     ks.why("cluster.json.gz", "shop/web-5")
 
-docs/python.md has the rest. The package imports nothing by itself: each name is brought when it is first
+docs/python.md has the rest. The package imports nothing by itself: each name is loaded when it is first
 used, so ``import kubestow`` and ``kubestow --help`` are instant.
 """
 
@@ -23,9 +23,22 @@ if TYPE_CHECKING:
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
     from .api.constraints import constraint
-    from .api.results import Answer, Compared, Fitted, Simulated, Solution, Studied, StudiedFolder
-    from .api.rounds import compare, explain, fit, greedy, simulate, solve, why
+    from .api.results import (
+        Answer,
+        Checked,
+        Compared,
+        Fitted,
+        Simulated,
+        Solution,
+        Studied,
+        StudiedFolder,
+        Traced,
+        Upgraded,
+    )
+    from .api.rounds import compare, explain, fit, greedy, solve, trace, why
+    from .api.simulations import simulate
     from .api.studies import Study
+    from .api.verification import check
     from .models.errors import KubestowError
 
 __version__ = "0.2.0"
@@ -35,6 +48,7 @@ _aliases.install()
 __all__ = [
     "Advice",
     "Answer",
+    "Checked",
     "Cluster",
     "Compared",
     "Fitted",
@@ -44,7 +58,10 @@ __all__ = [
     "Studied",
     "StudiedFolder",
     "Study",
+    "Traced",
+    "Upgraded",
     "budget",
+    "check",
     "cluster",
     "compare",
     "composite",
@@ -67,6 +84,7 @@ __all__ = [
     "simulate",
     "solve",
     "suggest",
+    "trace",
     "what_if",
     "why",
 ]
@@ -79,15 +97,28 @@ _HOMES = {
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
     "api.constraints": ("constraint",),
-    "api.results": ("Answer", "Compared", "Fitted", "Simulated", "Solution", "Studied", "StudiedFolder"),
-    "api.rounds": ("compare", "explain", "fit", "greedy", "simulate", "solve", "why"),
+    "api.results": (
+        "Answer",
+        "Checked",
+        "Compared",
+        "Fitted",
+        "Simulated",
+        "Solution",
+        "Studied",
+        "StudiedFolder",
+        "Traced",
+        "Upgraded",
+    ),
+    "api.rounds": ("compare", "explain", "fit", "greedy", "solve", "trace", "why"),
+    "api.simulations": ("simulate",),
     "api.studies": ("Study",),
+    "api.verification": ("check",),
     "models.errors": ("KubestowError",),
 }
 
 
 def __getattr__(name: str) -> Any:
-    """Bring a name of the interface from the module that has it."""
+    """Import a public name on first use."""
     from importlib import import_module
 
     for home, names in _HOMES.items():
@@ -98,5 +129,5 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
-    """Return the names of the interface, whether they have been brought yet or not."""
+    """Return all public names, including those not imported yet."""
     return sorted({*globals(), *__all__})

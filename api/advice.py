@@ -11,30 +11,36 @@ from ..models.results.provision import Provision
 from ..models.results.rebalance import Rebalance
 from ..models.results.suggest import SuggestDocument
 from ..models.results.what_if import WhatIf
+from ..reports.view import EVERYTHING, View
 from .frames import Frame, frame
-from .shown import Shown
+from .results import Result
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from rich.console import RenderableType
 
+    from ..models.snapshot import Snapshot
+
 Document = TypeVar("Document", Consolidation, Drain, Rebalance, Provision, SuggestDocument, WhatIf)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Advice(Shown, Generic[Document]):
+class Advice(Result, Generic[Document]):
     """What is known about a change.
 
     Attributes
     ----------
     answer : Consolidation, Drain, Rebalance, Provision, SuggestDocument or WhatIf
         The document of the command of the same name.
+    snapshots : tuple of Snapshot
+        For `what_if`, the changed cluster of each scenario.
     """
 
     answer: Document
+    snapshots: tuple[Snapshot, ...] = ()
 
-    def report(self) -> RenderableType:
+    def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of the command."""
         answer: Any = self.answer
         if isinstance(answer, Consolidation):
@@ -48,7 +54,7 @@ class Advice(Shown, Generic[Document]):
         if isinstance(answer, Rebalance):
             from ..reports.rebalance import rebalance_report
 
-            return rebalance_report(answer)
+            return rebalance_report(answer, view)
         if isinstance(answer, Provision):
             from ..reports.provision import provision_report
 
@@ -59,11 +65,7 @@ class Advice(Shown, Generic[Document]):
             return suggest_report(answer)
         from ..reports.what_if import what_if_report
 
-        return what_if_report(answer)
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of the command with `-o json`."""
-        return self.answer.model_dump(by_alias=True)
+        return what_if_report(answer, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame: a row for each move, group of nodes, step, or pod with another fate."""

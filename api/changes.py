@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 from ..models.errors import KubestowError
+from ..models.inputs.changes import ChangeSet
+from ..models.inputs.purchases import Catalogue
+from ..models.inputs.step_costs import StepCosts
 from ..models.results.rebalance import GOALS
 from .advice import Advice
 from .arguments import listed, one_of, text, whole
-from .clusters import Instance, snapshot_from
-from .search import search_options
+from .clusters import Instance, cluster_from
+from .notes import noted
+from .observer import hooks, observer
+from .search import Search, search_options
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
+    from ..models.kubernetes.label_selectors import CompiledSelector
     from ..models.moves import MoveOptions
     from ..models.results.consolidation import Consolidation
     from ..models.results.drain import Drain
@@ -22,6 +28,7 @@ if TYPE_CHECKING:
     from ..models.results.rebalance import MoveGoal, Rebalance
     from ..models.results.suggest import SuggestDocument
     from ..models.results.what_if import WhatIf
+    from ..solver.options import ProgressCallback
 
 
 def suggest(
@@ -30,7 +37,10 @@ def suggest(
     *,
     alternatives: int = 3,
     others_may_wait: bool = False,
-    **search: Any,
+    costs: str | Path | StepCosts | None = None,
+    node_groups: Sequence[str | Path | Mapping[str, Any]] = (),
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Advice[SuggestDocument]:
     """Return the least change after which a pod or group is placed (docs/suggest.md); `search` as in `solve`.
 
@@ -42,7 +52,13 @@ def suggest(
         How many suggestions are wanted at most.
     others_may_wait : bool
         Whether others may be left out or evicted for it.
+    costs : str, Path or StepCosts, optional
+        Costs and limits of steps, or a file of them.
+    node_groups : sequence
+        Files of node groups, or Node manifests, of which copies may be added.
     """
+    from ..instances.node_groups.templates import load_templates
+    from ..instances.step_costs import load_costs
     from ..instances.what_if.apply import changed_by
     from ..planners.diagnosis.suggest.question import suggest as find
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
@@ -50,12 +66,26 @@ def suggest(
     whole("alternatives", alternatives, 1)
     if name is not None:
         text("name", name)
-    wanted = SuggestOptions(alternatives=alternatives, others_may_wait=others_may_wait)
+    listed("node_groups", node_groups)
+    groups = [[item] if isinstance(item, dict) else load_templates(str(item)) for item in node_groups]
+    wanted = SuggestOptions(
+        alternatives=alternatives,
+        others_may_wait=others_may_wait,
+        costs=load_costs(str(costs)) if isinstance(costs, str | Path) else costs or StepCosts(),
+        node_groups=tuple(template for group in groups for template in group),
+    )
     names = None if name is None else [name]
-    return Advice(find(snapshot_from(instance), names, wanted, search_options(search), changed_by))
+    options, cluster = search_options(search), cluster_from(instance)
+    found = find(cluster.snapshot, names, wanted, options, changed_by, progress, **hooks(progress))
+    return Advice(noted(found, cluster.notes))
 
 
-def what_if(instance: Instance, *changes: str | Path | dict[str, Any], **search: Any) -> Advice[WhatIf]:
+def what_if(
+    instance: Instance,
+    *changes: str | Path | dict[str, Any] | ChangeSet,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
+) -> Advice[WhatIf]:
     """Return the round before and after changes (docs/what-if.md); `search` as in `solve`.
 
     Parameters
@@ -67,31 +97,41 @@ def what_if(instance: Instance, *changes: str | Path | dict[str, Any], **search:
     from ..instances.what_if.file import load_changes, read_changes
     from ..planners.comparison.what_if import what_if as solve_all
 
-    for item in changes:
-        if not isinstance(item, (dict, str, Path)):
+    def read(item: object) -> ChangeSet:
+        if isinstance(item, ChangeSet):
+            return item
+        if not isinstance(item, dict | str | Path):
             raise KubestowError(f"{item!r} is no scenario: a map of changes, or a file of them, is one")
-    snapshot = snapshot_from(instance)
-    sets = [
-        read_changes("changes", item) if isinstance(item, dict) else load_changes(item) for item in changes
-    ]
-    return Advice(solve_all(snapshot, [changed_by(snapshot, each) for each in sets], search_options(search)))
+        return read_changes("changes", item) if isinstance(item, dict) else load_changes(item)
+
+    def begin(name: str) -> None:
+        observer(progress).announce(f"the round after {name}" if name else "the round before changes")
+
+    options, cluster = search_options(search), cluster_from(instance)
+    scenarios = [changed_by(cluster.snapshot, read(item)) for item in changes]
+    found = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
+    return Advice(noted(found, cluster.notes), tuple(scenario.snapshot for scenario in scenarios))
 
 
 def drain(
     instance: Instance,
     nodes: Sequence[str] | None = None,
     *,
+    selector: str | CompiledSelector | None = None,
     rolling: int | None = None,
     leave_unmovable: bool = False,
     moves: MoveOptions | None = None,
-    **search: Any,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Advice[Drain]:
     """Return an order in which nodes become empty, or a proof that there is none (docs/drain.md).
 
     Parameters
     ----------
     nodes : sequence of str, optional
-        All nodes by default, which takes `rolling`.
+        Without `nodes` and `selector` all nodes are drained, which requires `rolling`.
+    selector : str, optional
+        Also drain the nodes with these labels, such as `pool=old`.
     rolling : int, optional
         At most so many at a time, each of which comes back; all at once, to stay closed, by default.
     leave_unmovable : bool
@@ -100,6 +140,7 @@ def drain(
         Which pods may move beyond the rule, and which may not.
     """
     from ..models.moves import MoveOptions
+    from ..models.selector_text import parse_selector
     from ..planners.disruption.moves.chosen import chosen_nodes
     from ..planners.disruption.moves.drain import DrainOptions
     from ..planners.disruption.moves.drain import drain as find_order
@@ -113,10 +154,18 @@ def drain(
             text("nodes", each)
     if rolling is not None:
         whole("rolling", rolling, 1)
-    snapshot = snapshot_from(instance)
+    try:
+        labels = parse_selector(selector) if isinstance(selector, str) else selector
+    except ValueError as error:
+        raise KubestowError(f"selector: {error}") from None
+    every = nodes is None and labels is None
+    if every and rolling is None:
+        raise KubestowError("rolling: is required to drain all nodes")
+    options, cluster = search_options(search), cluster_from(instance)
     wanted = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
-    chosen = chosen_nodes(snapshot, nodes or (), None, every=nodes is None)
-    return Advice(find_order(snapshot, chosen, wanted, search_options(search)))
+    chosen = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=every)
+    found = find_order(cluster.snapshot, chosen, wanted, options, progress, **hooks(progress))
+    return Advice(noted(found, cluster.notes))
 
 
 def rebalance(
@@ -124,10 +173,12 @@ def rebalance(
     goal: MoveGoal,
     *,
     max_moves: int | None = None,
+    least: Literal["memory"] | None = None,
     frontier: bool = False,
     price: str = "",
     moves: MoveOptions | None = None,
-    **search: Any,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Advice[Rebalance]:
     """Return the fewest moves of running pods that gain most (docs/rebalance.md); `search` as in `solve`.
 
@@ -136,6 +187,8 @@ def rebalance(
     goal : str
         admit, free-nodes, cheapest, spread or pack.
     max_moves : int, optional
+    least : str, optional
+        `memory` breaks ties between plans by the memory of the pods that move.
     frontier : bool
         Whether the best gain for each number of moves is wanted, too.
     price : str
@@ -151,12 +204,23 @@ def rebalance(
     if max_moves is not None:
         whole("max_moves", max_moves, 0)
     text("price", price)
-    wishes = MoveWishes(goal=goal, most=max_moves, price=price, options=moves or MoveOptions())
-    return Advice(search_moves(snapshot_from(instance), wishes, search_options(search), frontier=frontier))
+    if least is not None:
+        one_of("least", least, ("memory",))
+    wishes = MoveWishes(
+        goal=goal, most=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
+    )
+    options, cluster = search_options(search), cluster_from(instance)
+    found = search_moves(cluster.snapshot, wishes, options, progress, frontier=frontier, **hooks(progress))
+    return Advice(noted(found, cluster.notes))
 
 
 def provision(
-    instance: Instance, node_groups: Sequence[str], *, max_price: float | None = None, **search: Any
+    instance: Instance,
+    node_groups: Sequence[str] | Catalogue,
+    *,
+    max_price: float | str | None = None,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Advice[Provision]:
     """Return the cheapest new nodes for the pods that wait (docs/provision.md); `search` as in `solve`.
 
@@ -167,27 +231,30 @@ def provision(
     max_price : float, optional
         Place the most important pods within this price.
     """
-    from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
     from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
 
-    listed("node_groups", node_groups)
+    catalogue, begin = _catalogue(node_groups), observer(progress).announce
     try:
         limit = None if max_price is None else in_millionths(max_price, MOST_OF_ALL)
     except ValueError as error:
         raise KubestowError(f"max_price: {error}") from None
-    catalogue = load_catalogue(node_groups)
-    return Advice(cheapest(snapshot_from(instance), catalogue, changed_by, limit, search_options(search)))
+    options, cluster = search_options(search), cluster_from(instance)
+    found = cheapest(
+        cluster.snapshot, catalogue, changed_by, limit, options, progress, begin=begin, **hooks(progress)
+    )
+    return Advice(noted(found, cluster.notes))
 
 
 def consolidate(
     instance: Instance,
-    node_groups: Sequence[str],
+    node_groups: Sequence[str] | Catalogue,
     *,
     group_label: str = "",
     moves: MoveOptions | None = None,
-    **search: Any,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Advice[Consolidation]:
     """Return which nodes to buy and which to return so that all costs least (docs/consolidate.md).
 
@@ -202,12 +269,22 @@ def consolidate(
     **search
         As in `solve`.
     """
-    from ..instances.node_groups.file import load_catalogue
     from ..instances.what_if.apply import changed_by
     from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
 
-    listed("node_groups", node_groups)
+    catalogue, begin = _catalogue(node_groups), observer(progress).announce
     text("group_label", group_label)
-    catalogue = load_catalogue(node_groups)
-    options = search_options(search)
-    return Advice(cheapest_left(snapshot_from(instance), catalogue, changed_by, moves, group_label, options))
+    options, cluster = search_options(search), cluster_from(instance)
+    found = cheapest_left(
+        cluster.snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
+    )
+    return Advice(noted(found, cluster.notes))
+
+
+def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue:
+    from ..instances.node_groups.file import load_catalogue
+
+    if isinstance(node_groups, Catalogue):
+        return node_groups
+    listed("node_groups", node_groups)
+    return load_catalogue(node_groups)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
 from .arguments import text, whole
 from .frames import Frame, frame
@@ -29,7 +31,7 @@ class Cluster(Shown):
     Attributes
     ----------
     snapshot : Snapshot
-        The objects, as all rooms of kubestow take them.
+        The Kubernetes objects.
     """
 
     snapshot: Snapshot
@@ -38,6 +40,17 @@ class Cluster(Shown):
     def name(self) -> str:
         """What the round is called: its file, the bundled instance, the live cluster."""
         return self.snapshot.name
+
+    @cached_property
+    def notes(self) -> tuple[str, ...]:
+        """Warnings about the input, such as unknown fields and missing kinds."""
+        from ..framework.rules.hierarchy import overlooked_parents
+        from ..instances.missing_kinds import missing_kinds
+
+        snapshot = self.snapshot
+        kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items()))
+        ignored = [f"kinds that play no part: {kinds}"] if kinds else []
+        return (*ignored, *snapshot.notes, *missing_kinds(snapshot), *overlooked_parents(snapshot))
 
     def report(self) -> RenderableType:
         """Return a line: nodes and pods."""
@@ -79,6 +92,7 @@ def load(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
+    watch: ProgressListener = unwatched,
 ) -> Cluster:
     """Load a cluster, as the command line does.
 
@@ -94,6 +108,8 @@ def load(
         Whether workloads get the pods that they lack.
     feature_gates : str
         ``"Name=false,..."``
+    watch : callable
+        Called with the progress of loading.
 
     Raises
     ------
@@ -105,12 +121,13 @@ def load(
     from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
-    version = _release(kube_version)
+    version = release(kube_version)
     snapshot = load_snapshot(
         [catalogue.locate(str(source))],
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
+        watch=watch,
     )
     return Cluster(replace(snapshot, name=str(source), kube_version=version))
 
@@ -120,8 +137,10 @@ def live(
     context: str = "",
     kubeconfig: str = "",
     kube_version: str = DEFAULT_KUBE_VERSION,
+    now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
+    watch: ProgressListener = unwatched,
 ) -> Cluster:
     """Load the cluster that kubectl reaches; nothing is asked of it but lists (docs/live.md).
 
@@ -129,7 +148,7 @@ def live(
     ----------
     context, kubeconfig : str
         In kubectl's words; each kubectl's own where it is empty.
-    kube_version, expand, feature_gates
+    kube_version, now, expand, feature_gates, watch
         As in `load`.
 
     Raises
@@ -141,9 +160,13 @@ def live(
     from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
-    version = _release(kube_version)
+    version = release(kube_version)
     snapshot = live_snapshot(
-        Target(context, kubeconfig), expand=expand, feature_gates=FeatureGates.parse(feature_gates)
+        Target(context, kubeconfig),
+        now=now,
+        expand=expand,
+        feature_gates=FeatureGates.parse(feature_gates),
+        watch=watch,
     )
     return Cluster(replace(snapshot, kube_version=version))
 
@@ -178,7 +201,7 @@ def cluster(
                 name=name,
                 gates=feature_gates,
                 configuration=configuration,
-                release=_release(kube_version).value,
+                release=release(kube_version).value,
             )
         )
     )
@@ -208,20 +231,26 @@ def generate(
     from ..instances.generators import registry
     from ..instances.manifests import snapshot_of
 
-    version = _release(kube_version)
+    version = release(kube_version)
     whole("seed", seed, 0)
     text("family", family)
     made = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
     return Cluster(replace(made, kube_version=version))
 
 
-def _release(kube_version: str) -> KubeVersion:
-    text("kube_version", kube_version)
-    return KubeVersion.parse(kube_version, option="kube_version")
+def release(version: str, argument: str = "kube_version") -> KubeVersion:
+    """Parse an argument that names a Kubernetes release."""
+    text(argument, version)
+    return KubeVersion.parse(version, option=argument)
+
+
+def cluster_from(instance: Instance) -> Cluster:
+    """Return an instance as a cluster, loading it if it is a path or a bundled name."""
+    if isinstance(instance, Snapshot):
+        return Cluster(instance)
+    return instance if isinstance(instance, Cluster) else load(instance)
 
 
 def snapshot_from(instance: Instance) -> Snapshot:
-    """Return the snapshot of whatever stands for a cluster; files and bundled instances are loaded."""
-    if isinstance(instance, Snapshot):
-        return instance
-    return instance.snapshot if isinstance(instance, Cluster) else load(instance).snapshot
+    """Return the snapshot of an instance."""
+    return cluster_from(instance).snapshot

@@ -1,11 +1,16 @@
-"""What comes back: documents of the command line with their types, that show themselves."""
+"""Typed results of operations. Each holds the document of a command and renders its report."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
+import orjson
+
+from ..models.plan_model import DocumentModel, versioned
+from ..reports.view import EVERYTHING, View
 from .frames import Frame, frame
+from .notes import noted
 from .shown import Shown
 
 if TYPE_CHECKING:
@@ -13,24 +18,55 @@ if TYPE_CHECKING:
 
     from rich.console import RenderableType
 
-    from ..models.plan import Comparison, Plan
+    from ..models.plan import Comparison, Plan, Upgrade
     from ..models.results.fit import Fit
     from ..models.results.study import Study
     from ..models.results.study_report import StudyReport
+    from ..models.topology import Topology
     from ..studies.folder import StudyFolder
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Solution(Shown):
+class Result(Shown):
+    """Base of all results. The first field of a subclass is its document."""
+
+    @property
+    def _document(self) -> DocumentModel | Mapping[str, Any]:
+        document: DocumentModel | Mapping[str, Any] = getattr(self, fields(self)[0].name)
+        return document
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Warnings about the input, followed by the solver's notes."""
+        document = self._document
+        return document.notes if isinstance(document, DocumentModel) else tuple(document.get("notes", ()))
+
+    def dump(self) -> dict[str, Any]:
+        """Return the document for a serialiser; it may share data with the result."""
+        document = self._document
+        return document.model_dump(by_alias=True) if isinstance(document, DocumentModel) else dict(document)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return what the command prints with `-o json`, as plain dictionaries and lists."""
+        from ..reports.document import as_json
+
+        return dict(orjson.loads(as_json(self.dump(), compact=True)))
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Solution(Result):
     """A round that was solved.
 
     Attributes
     ----------
     plan : Plan
         The plan, replayed; the fields are those of `kubestow solve -o json` (docs/output.md).
+    topology : Topology or None
+        Pods and devices by topology domain, if requested.
     """
 
     plan: Plan
+    topology: Topology | None = None
 
     @property
     def proven(self) -> bool:
@@ -47,15 +83,21 @@ class Solution(Shown):
         """The pods that leave."""
         return tuple(eviction.pod for eviction in self.plan.evictions)
 
-    def report(self) -> RenderableType:
+    def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow solve`."""
         from ..reports.plan import plan_report
 
-        return plan_report(self.plan)
+        if self.topology is not None:
+            from ..reports.topology import topology_report
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of `kubestow solve -o json`."""
-        return self.plan.model_dump(by_alias=True)
+            return topology_report(self.plan, self.topology, view)
+        return plan_report(self.plan, view)
+
+    def dump(self) -> dict[str, Any]:
+        """Return the plan, with the topology if there is one."""
+        return super().dump() | (
+            {"topology": self.topology.model_dump(by_alias=True)} if self.topology else {}
+        )
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each pending pod: its node, or why it waits."""
@@ -83,11 +125,11 @@ class Solution(Shown):
         from ..reports.document import as_yaml
 
         refuse(self.plan.instance, self.plan)
-        return as_yaml([request.document() for request in requests_of(self.plan)])
+        return as_yaml([versioned(request.document()) for request in requests_of(self.plan)])
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Compared(Shown):
+class Compared(Result):
     """Both schedulers on one round.
 
     Attributes
@@ -101,27 +143,23 @@ class Compared(Shown):
     @property
     def optimal(self) -> Solution:
         """The best round."""
-        return Solution(self.comparison.optimal)
+        return Solution(noted(self.comparison.optimal, self.notes))
 
     @property
     def greedy(self) -> Solution:
         """The greedy baseline's."""
-        return Solution(self.comparison.greedy)
+        return Solution(noted(self.comparison.greedy, self.notes))
 
     @property
     def first_difference(self) -> str | None:
         """The most important tier in which they differ; None where greedy is optimal."""
         return self.comparison.first_difference
 
-    def report(self) -> RenderableType:
+    def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow compare`."""
         from ..reports.comparison import comparison_report
 
-        return comparison_report(self.comparison)
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of `kubestow compare -o json`."""
-        return self.comparison.model_dump(by_alias=True)
+        return comparison_report(self.comparison, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier: both values, the bound, whether it is proven."""
@@ -129,7 +167,7 @@ class Compared(Shown):
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Fitted(Shown):
+class Fitted(Result):
     """How many copies of a pod or gang fit.
 
     Attributes
@@ -146,17 +184,13 @@ class Fitted(Shown):
 
         return fit_report(self.fit)
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of `kubestow fit -o json`."""
-        return self.fit.model_dump(by_alias=True)
-
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each node that takes copies in the optimum."""
         return frame(node.model_dump() for node in self.fit.optimal.nodes)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Answer(Shown):
+class Answer(Result):
     """An answer that is a plain document: of `why` or `explain`.
 
     Attributes
@@ -167,16 +201,12 @@ class Answer(Shown):
 
     document: Mapping[str, Any]
 
-    def report(self) -> RenderableType:
+    def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of the command."""
         from ..reports.explain import explain_report
         from ..reports.why import why_report
 
-        return why_report(self.document) if "answer" in self.document else explain_report(self.document)
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document."""
-        return dict(self.document)
+        return why_report(self.document) if "answer" in self.document else explain_report(self.document, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each rule that keeps the pod, or for each node."""
@@ -191,7 +221,7 @@ class Answer(Shown):
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Simulated(Shown):
+class Simulated(Result):
     """A cluster that was run through time.
 
     Attributes
@@ -208,10 +238,6 @@ class Simulated(Shown):
 
         return simulation_report(self.document)
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document."""
-        return dict(self.document)
-
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each scheduler's run."""
         runs: Mapping[str, Mapping[str, Any]] = self.document["runs"]
@@ -219,7 +245,7 @@ class Simulated(Shown):
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class Studied(Shown):
+class Studied(Result):
     """Many instances, each solved by both schedulers.
 
     Attributes
@@ -236,10 +262,6 @@ class Studied(Shown):
 
         return study_report(self.study)
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of `kubestow study -o json`."""
-        return self.study.model_dump(by_alias=True)
-
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier of each instance; of one that failed, its error."""
         rows: list[dict[str, Any]] = []
@@ -250,7 +272,7 @@ class Studied(Shown):
 
 
 @dataclass(frozen=True, eq=False, repr=False)
-class StudiedFolder(Shown):
+class StudiedFolder(Result):
     """The folder of a study, as it is now.
 
     Attributes
@@ -268,19 +290,82 @@ class StudiedFolder(Shown):
 
         return report_of(self.folder.path)
 
+    @property
+    def _document(self) -> StudyReport:
+        return self.statistics
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Always empty: a study folder stores no notes."""
+        return ()
+
     def report(self) -> RenderableType:
         """Return the report of `kubestow study-report`."""
         from ..reports.study_statistics import statistics_report
 
         return statistics_report(self.statistics)
 
-    def to_dict(self) -> dict[str, Any]:
-        """Return the document of `kubestow study-report -o json`."""
-        return self.statistics.model_dump(by_alias=True)
-
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier of each run that is done, or for its error."""
         return frame(row.model_dump() for row in self.folder.of_plan())
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Upgraded(Result):
+    """The greedy baseline under two Kubernetes releases."""
+
+    upgrade: Upgrade
+
+    def report(self, view: View = EVERYTHING) -> RenderableType:
+        """Return the report of `kubestow compare --against`."""
+        from ..reports.upgrade import upgrade_report
+
+        return upgrade_report(self.upgrade, view)
+
+    def to_frame(self) -> Frame:
+        """Return a data frame with a row for each pod that the releases treat differently."""
+        return frame(pod.model_dump() for pod in self.upgrade.pods)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Traced(Result):
+    """The scheduling cycles of the greedy baseline on an instance."""
+
+    document: Mapping[str, Any]
+    instance: str
+
+    def report(self, view: View = EVERYTHING) -> RenderableType:
+        """Return the report of `kubestow trace`."""
+        from ..reports.trace import trace_report
+
+        return trace_report(self.instance, self.document, view)
+
+    def to_frame(self) -> Frame:
+        """Return a data frame with a row for each cycle."""
+        columns = ("pod", "result", "node", "victims", "message")
+        return frame({name: cycle.get(name) for name in columns} for cycle in self.document["cycles"])
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Checked(Result):
+    """The claims of an earlier result, checked against its input."""
+
+    document: Mapping[str, Any]
+
+    @property
+    def holds(self) -> bool:
+        """Whether every claim that was checked holds."""
+        return bool(self.document["holds"])
+
+    def report(self) -> RenderableType:
+        """Return the report of `kubestow check`."""
+        from ..reports.check import check_report
+
+        return check_report(self.document)
+
+    def to_frame(self) -> Frame:
+        """Return a data frame with a row for each claim."""
+        return frame(self.document["claims"])
 
 
 def _flat(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:

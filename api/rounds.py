@@ -2,30 +2,44 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from ..models.errors import KubestowError
-from .arguments import one_of, text, whole
+from .arguments import text, whole
 from .builders.pods import PodBuilder
 from .checks import stored
-from .clusters import Instance, snapshot_from
-from .results import Answer, Compared, Fitted, Simulated, Solution
-from .search import search_options
+from .clusters import Instance, cluster_from, release
+from .notes import noted, noted_dict
+from .observer import hooks, observer
+from .results import Answer, Compared, Fitted, Solution, Traced, Upgraded
+from .search import Search, search_options
 
 if TYPE_CHECKING:
-    from ..simulation.engine import SchedulerFactory
+    from ..models.eviction_limits import EvictionLimits
+    from ..models.snapshot import Snapshot
     from ..solver.options import ProgressCallback
+    from ..solver.plans.outcome import SolvedRound
+    from .clusters import Cluster
 
 
-def solve(instance: Instance, *, progress: ProgressCallback | None = None, **search: Any) -> Solution:
+def solve(
+    instance: Instance,
+    *,
+    topology: bool | str = False,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
+) -> Solution:
     """Return the best round, with a bound for every tier.
 
     Parameters
     ----------
     instance : Cluster, Snapshot, str or Path
+    topology : bool or str
+        Also group pods and devices by topology domain. A string names the node label to group by.
     progress : callable, optional
-        Hears of the tiers while they are searched.
+        Called with each tier's incumbent and bound during the search.
     **search
         Fields of `kubestow.solver.options.SolveOptions`: `time_limit` (seconds), `workers`, `seed`, `prefer`
         (none, scores, pack, spread), `engine`, `dask`, `limits`.
@@ -33,52 +47,134 @@ def solve(instance: Instance, *, progress: ProgressCallback | None = None, **sea
     Raises
     ------
     KubestowError
-        Where the round cannot be read, or needs what is not built.
+        If the input is invalid or uses an unsupported feature.
     """
-    from ..solver.api import solve as solve_round
+    from ..solver.api import solve_round
 
-    return Solution(solve_round(snapshot_from(instance), search_options(search), progress))
-
-
-def greedy(instance: Instance, *, prefer: str = "none") -> Solution:
-    """Return what kube-scheduler does, run until nothing changes."""
-    from ..solver.api import solve_greedy
-
-    return Solution(solve_greedy(snapshot_from(instance), prefer))
+    options, cluster = search_options(search), cluster_from(instance)
+    return _solution(cluster, solve_round(cluster.snapshot, options, progress, **hooks(progress)), topology)
 
 
+def greedy(
+    instance: Instance,
+    *,
+    prefer: str = "none",
+    limits: EvictionLimits | None = None,
+    topology: bool | str = False,
+    progress: ProgressCallback | None = None,
+) -> Solution:
+    """Return what kube-scheduler does, run until nothing changes; arguments as in `solve`."""
+    from ..solver.api import solve_greedy_round
+
+    options, cluster = search_options({"prefer": prefer}), cluster_from(instance)
+    solved = solve_greedy_round(_limited(cluster, limits), options.prefer, **hooks(progress))
+    return _solution(cluster, solved, topology)
+
+
+def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
+    from ..solver.plans.topology import topology
+
+    domains = topology(solved, None if key is True else key) if key else None
+    return Solution(noted(solved.plan, cluster.notes), domains)
+
+
+def _limited(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:
+    if limits is None:
+        return cluster.snapshot
+    return replace(cluster.snapshot, limits=search_options({"limits": limits}).limits)
+
+
+@overload
 def compare(
     instance: Instance,
     *,
+    against: None = None,
     without_evictions: bool = False,
     progress: ProgressCallback | None = None,
-    **search: Any,
-) -> Compared:
-    """Return both schedulers side by side; `search` as in `solve`."""
+    **search: Unpack[Search],
+) -> Compared: ...
+@overload
+def compare(
+    instance: Instance, *, against: str, progress: ProgressCallback | None = None, **search: Unpack[Search]
+) -> Upgraded: ...
+def compare(
+    instance: Instance,
+    *,
+    against: str | None = None,
+    without_evictions: bool = False,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
+) -> Compared | Upgraded:
+    """Compare both schedulers, or kube-scheduler with its release `against`; `search` as in `solve`."""
     from ..planners.comparison.compare import compare as compare_both
+    from ..planners.comparison.upgrade import upgrade
 
-    found = compare_both(
-        snapshot_from(instance), search_options(search), progress, without_evictions=without_evictions
-    )
-    return Compared(found)
+    options, cluster = search_options(search), cluster_from(instance)
+    if against is None:
+        found = compare_both(
+            cluster.snapshot, options, progress, without_evictions=without_evictions, **hooks(progress)
+        )
+        return Compared(noted(found, cluster.notes))
+    version = release(against, "against")
+    if without_evictions:
+        raise KubestowError("against: cannot be combined with without_evictions")
+    if version == cluster.snapshot.kube_version:
+        raise KubestowError(f"against: must differ from the cluster's release, {version}")
+    changes = upgrade(_limited(cluster, search.get("limits")), version, observer(progress).watch)
+    return Upgraded(noted(changes, cluster.notes))
 
 
-def why(instance: Instance, name: str, *, progress: ProgressCallback | None = None, **search: Any) -> Answer:
+def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Traced:
+    """Return every scheduling cycle of one greedy pass: rejections, scores and victims."""
+    from ..framework.runs.trace import trace as trace_round
+
+    cluster = cluster_from(instance)
+    document = trace_round(cluster.snapshot, observer(progress).watch)
+    return Traced(noted_dict(document, cluster.notes), cluster.name)
+
+
+def why(
+    instance: Instance,
+    name: str,
+    *,
+    headline: bool = False,
+    cores: int = 1,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
+) -> Answer:
     """Return why a pod or group waits, with a proof (docs/why.md); `search` as in `solve`.
 
     Parameters
     ----------
     name : str
         `namespace/name` of a waiting pod or of a pod group, or the name alone where it is the only one.
+    headline : bool
+        Stop once it is proven whether any plan places the pod.
+    cores : int
+        The maximum number of minimal sets of blocking rules to find.
     """
     from ..planners.diagnosis.why.question import why as ask
+    from ..reports.why import place_found
+
+    def placeable(found: dict[str, Any]) -> None:
+        observer(progress).announce(f"{place_found(found)}; what that costs others is looked for")
 
     text("name", name)
-    return Answer(ask(snapshot_from(instance), name, search_options(search), progress))
+    whole("cores", cores, 1)
+    options, cluster = search_options(search), cluster_from(instance)
+    document = ask(cluster.snapshot, name, options, progress, told=placeable, headline=headline, cores=cores)
+    return Answer(noted_dict(document, cluster.notes))
 
 
-def explain(instance: Instance, pod: str, *, alone: bool = False) -> Answer:
-    """Return what greedy meets, node by node (docs/explain.md).
+def explain(
+    instance: Instance,
+    pod: str,
+    *,
+    alone: bool = False,
+    limits: EvictionLimits | None = None,
+    progress: ProgressCallback | None = None,
+) -> Answer:
+    """Return kube-scheduler's verdict on every node for a pod (docs/explain.md).
 
     Parameters
     ----------
@@ -88,9 +184,17 @@ def explain(instance: Instance, pod: str, *, alone: bool = False) -> Answer:
         Whether the pod is tried before all others instead of at its turn.
     """
     from ..framework.runs.explain import explain as explain_pod
+    from ..framework.runs.pod_names import full_name
+    from ..instances.missing_kinds import kinds_it_waits_for
 
     text("pod", pod)
-    return Answer(explain_pod(snapshot_from(instance), pod, alone=alone))
+    cluster = cluster_from(instance)
+    snapshot = _limited(cluster, limits)
+    document = explain_pod(snapshot, full_name(snapshot, pod), alone=alone, watch=observer(progress).watch)
+    if document["node"] is None:
+        missing = kinds_it_waits_for(snapshot, document["pod"])
+        document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
+    return Answer(noted_dict(document, cluster.notes))
 
 
 def fit(
@@ -100,7 +204,8 @@ def fit(
     most: int | None = None,
     evict: bool = False,
     ignore_pending: bool = False,
-    **search: Any,
+    progress: ProgressCallback | None = None,
+    **search: Unpack[Search],
 ) -> Fitted:
     """Return how many copies of a pod fit; `search` as in `solve`.
 
@@ -123,7 +228,8 @@ def fit(
 
     if most is not None:
         whole("most", most, 1)
-    snapshot = snapshot_from(instance)
+    options, cluster = search_options(search), cluster_from(instance)
+    snapshot = cluster.snapshot
     if isinstance(pod, Path):
         copied = load_template(pod, snapshot)
     elif isinstance(pod, str):
@@ -133,32 +239,5 @@ def fit(
     else:
         raise KubestowError(f"{pod!r} is no pod: a builder, the name of a pod, or a Path is one")
     wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
-    return Fitted(fit_copies(snapshot, copied, wanted, search_options(search)))
-
-
-def simulate(
-    scenario: str | Path, *, scheduler: Literal["greedy", "optimal", "both"] = "greedy"
-) -> Simulated:
-    """Run a cluster through time (docs/simulate.md).
-
-    Parameters
-    ----------
-    scenario : str or Path
-        A file, or the name of a bundled scenario.
-    """
-    from ..instances import catalogue, scenarios
-    from ..instances.scenarios.loader import load_scenario
-    from ..models.kubernetes.features import FeatureGates
-    from ..planners.comparison.simulate import OptimalScheduler
-    from ..simulation.engine import Simulation
-    from ..simulation.greedy import GreedyScheduler
-    from ..simulation.summary import document_of
-
-    loaded = load_scenario(scenarios.locate(str(scenario)), catalogue.locate, FeatureGates())
-    schedulers: dict[str, SchedulerFactory] = {"greedy": GreedyScheduler, "optimal": OptimalScheduler}
-    one_of("scheduler", scheduler, (*schedulers, "both"))
-    chosen = tuple(schedulers) if scheduler == "both" else (scheduler,)
-    runs = {name: Simulation(loaded, schedulers[name]) for name in chosen}
-    for run in runs.values():
-        run.run()
-    return Simulated(document_of(loaded, runs))
+    found = fit_copies(snapshot, copied, wanted, options, progress, **hooks(progress))
+    return Fitted(noted(found, cluster.notes))

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from numbers import Integral, Real
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypedDict
 
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
@@ -12,6 +13,20 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..solver.options import SolveOptions
+
+
+class Search(TypedDict, total=False):
+    """Keyword arguments of every operation that searches. `SolveOptions` has their meanings and defaults."""
+
+    time_limit: float
+    workers: int
+    seed: int
+    prefer: str
+    engine: str
+    dask: str | None
+    tiers: int | None
+    limits: EvictionLimits
+
 
 _NUMBER: Final = ((Integral,), "a whole number")
 _TEXT: Final = ((str,), "text")
@@ -44,4 +59,9 @@ def search_options(search: Mapping[str, Any]) -> SolveOptions:
         types, words = TYPES[name]
         if isinstance(value, bool) or not isinstance(value, types):
             raise KubestowError(f"{name}: must be {words}, not {value!r}")
-    return SolveOptions(**search)
+    try:
+        return SolveOptions(**search)
+    except KubestowError as error:  # Name the keyword, not the command-line flag.
+        raise KubestowError(
+            re.sub(r"--([a-z-]+)", lambda flag: flag[1].replace("-", "_"), str(error))
+        ) from None

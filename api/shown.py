@@ -20,12 +20,25 @@ class Shown(ABC):
     def report(self) -> RenderableType:
         """Return the report of the command that prints the same."""
 
+    @property
+    @abstractmethod
+    def notes(self) -> tuple[str, ...]:
+        """The notes that the command writes to stderr."""
+
+    def _with_notes(self) -> RenderableType:
+        from rich.console import Group
+        from rich.text import Text
+
+        from ..reports.words import shown
+
+        return Group(self.report(), *(Text(f"note: {shown(note)}") for note in self.notes))
+
     def __str__(self) -> str:
         """Return the report as plain text."""
         from ..reports.layout import show
 
         file = io.StringIO()
-        show(self.report(), file)
+        show(self._with_notes(), file)
         return file.getvalue().rstrip("\n")
 
     def __repr__(self) -> str:
@@ -37,5 +50,5 @@ class Shown(ABC):
         from ..reports.page import Layout, Page
 
         page = Page(Layout(), file=io.StringIO(), width=_WIDTH, record=True, highlight=False)
-        page.print(self.report(), crop=False)
+        page.print(self._with_notes(), crop=False)
         return page.export_html(inline_styles=True, code_format=_HTML)

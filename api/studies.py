@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from ..models.errors import KubestowError
 from .arguments import listed
-from .clusters import snapshot_from
+from .clusters import Cluster, cluster_from
+from .notes import noted
 from .results import Studied, StudiedFolder
-from .search import search_options
+from .search import Search, search_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
     from ..models.results.study import StudiedInstance
-    from ..models.snapshot import Snapshot
+    from ..solver.options import SolveOptions
     from .clusters import Instance
 
 
@@ -29,7 +30,7 @@ class Study:
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
 
-    def __init__(self, instances: Iterable[Instance], **search: Any) -> None:
+    def __init__(self, instances: Iterable[Instance], **search: Unpack[Search]) -> None:
         listed("instances", instances)
         self.instances = tuple(instances)
         self.options = search_options(search)
@@ -50,18 +51,17 @@ class Study:
         Parameters
         ----------
         watch : callable
-            Hears of each instance when it is done.
+            Called with each finished instance.
         """
         from ..models.results.study import StudiedInstance
-        from ..studies.batch import study
 
-        rows: list[Snapshot | StudiedInstance] = []
+        rows: list[Cluster | StudiedInstance] = []
         for instance in self.instances:
             try:
-                rows.append(snapshot_from(instance))
+                rows.append(cluster_from(instance))
             except KubestowError as error:
                 rows.append(StudiedInstance.failed(str(instance), str(error)))
-        return Studied(study(rows, self.options, watch))
+        return run_study(rows, self.options, watch)
 
     @staticmethod
     def load(folder: str | Path) -> StudiedFolder:
@@ -75,3 +75,20 @@ class Study:
         from ..studies.folder import StudyFolder
 
         return StudiedFolder(StudyFolder(folder))
+
+
+def run_study(
+    rows: list[Cluster | StudiedInstance],
+    options: SolveOptions,
+    watch: Callable[[StudiedInstance], None],
+    interrupted: Callable[[], bool] = lambda: False,
+) -> Studied:
+    """Solve the loaded clusters; rows of instances that failed to load are kept in place."""
+    from ..studies.batch import study
+
+    clusters = [row for row in rows if isinstance(row, Cluster)]
+    notes = [f"{row.name}: {note.removeprefix(f'{row.name}: ')}" for row in clusters for note in row.notes]
+    found = study(
+        [row.snapshot if isinstance(row, Cluster) else row for row in rows], options, watch, interrupted
+    )
+    return Studied(noted(found, notes))

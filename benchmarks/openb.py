@@ -12,7 +12,7 @@ from .contest import HOW_TO_READ, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
-TRACE = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "openb"
+TRACE = Path(os.environ.get("KUBESTOW_DATA") or ROOT / ".cache" / "data") / "openb"
 SAMPLE = ROOT / "tests" / "data" / "openb"
 ALL_NODES, ALL_PODS = 1523, 8152
 OVERFULL = 1.3

@@ -17,7 +17,7 @@ from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register
 
-DATA = Path(os.environ.get("KUBESTOW_DATA", Path(__file__).resolve().parents[2] / "shared" / "data"))
+DATA = Path(os.environ.get("KUBESTOW_DATA") or Path(__file__).resolve().parents[1] / ".cache" / "data")
 TYPES = DATA / "karpenter" / "instance_types.json.gz"
 ZONE = "topology.kubernetes.io/zone"
 KIND = "karpenter.sh/capacity-type"

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import sys
-from functools import partial
 from typing import Any, Final
 
 import click
 
 from .group import INCOMPLETE
 from .help import Command
-from .inputs import complete_instance, input_options, snapshots
+from .inputs import clusters, complete_instance, input_options
 from .printing import Printing, printing
 
 _ORDER: Final = "`kubestow check FILE [INSTANCE]` takes an earlier answer first, then what it was made from"
@@ -47,9 +46,10 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     standard input. INSTANCE is what it was made from, by default the one that it names. The model that made
     it is not asked again. Exit code 1: a claim does not hold.
     """
-    from ..models.errors import InputError, KubestowError
-    from ..planners.check.documents import check_document, instance_of
-    from ..reports.check import check_report
+    from ..api import verification
+    from ..models.errors import InputError
+    from ..models.plan_model import check_version
+    from ..planners.check.documents import instance_of
     from ..reports.document import read_document
 
     with click.open_file(file, "rb") as stream:
@@ -60,18 +60,12 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
         raise InputError(file, "", "", f"{error.message}; {_ORDER}") from None
     if {"apiVersion", "kind"} <= document.keys():
         raise InputError(file, "", "", f"is a Kubernetes object, no earlier answer; {_ORDER}")
+    check_version(file, document)
     name = instance or instance_of(document)
     if name is None:
         raise click.UsageError(f"{file} does not name its INSTANCE: give one")
-    [(snapshot, _)] = snapshots((name,), choices)
-    try:
-        findings = check_document(snapshot, document)
-    except InputError:
-        raise
-    except KubestowError as error:
-        raise InputError(file, "", "", str(error)) from None
-    holds = all(item.holds is not False for item in findings)
-    found = {"instance": name, "holds": holds, "claims": [item.document() for item in findings]}
-    printing.emit(found, partial(check_report, found))
-    if not holds:
+    [(cluster, _)] = clusters((name,), choices)
+    result = verification.check(document, cluster, name=file)
+    printing.show(result, cluster)
+    if not result.holds:
         sys.exit(INCOMPLETE)

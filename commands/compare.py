@@ -3,29 +3,24 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from ..instances.dump import DUMP
-from .group import before_a_plan, complain, leave_early
+from .group import complain, leave_early
 from .help import Command
 from .inputs import (
     complete_kube_version,
     input_options,
-    instance_names,
+    operation,
     parse_kube_version,
-    search_of,
     search_options,
     several_instances,
-    snapshots,
-    with_notes,
 )
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import progress_told, tell_solved
+from .voice import tell_solved
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
@@ -84,50 +79,35 @@ def compare(
     --against it shows what an upgrade of kube-scheduler costs: the pods that would start, wait, move or be
     evicted under the other release.
     """
-    from ..planners.comparison.compare import compare as compare_round
+    from ..api import rounds
     from ..planners.comparison.compare import regressions
-    from ..planners.comparison.upgrade import upgrade
-    from ..reports.comparison import comparison_report, differing
+    from ..reports.comparison import differing
     from ..reports.document import read_comparison
-    from ..reports.upgrade import changed, upgrade_report
+    from ..reports.upgrade import changed
 
-    search = search_of(choices)
     if against is not None and without_evictions:
         raise click.UsageError("--against and --without-evictions do not go together")
     if against is not None and fail_on_regression:
         raise click.UsageError("--against and --fail-on-regression do not go together")
     if against == choices["kube_version"]:
         raise click.UsageError(f"--against takes another release than --kube-version {against}")
-    earlier = read_comparison(fail_on_regression) if fail_on_regression else None
-    if len(instance_names(instances, choices)) > 1:
-        raise click.UsageError("compare takes one INSTANCE")
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-    if earlier is not None and _base(earlier.optimal.instance) != _base(snapshot.name):
-        compared = f"{fail_on_regression} compares {earlier.optimal.instance}, not {snapshot.name}"
-        raise click.UsageError(f"--fail-on-regression: {compared}")
     if against is not None:
-        with before_a_plan(), progress_told() as progress:
-            changes = upgrade(replace(snapshot, limits=search.limits), against, progress.watch)
-        document = with_notes(changes.model_dump(by_alias=True), snapshot)
-        view = printing.view_of(snapshot)
-        names = view.shown(pod.pod for pod in changed(changes))
-        printing.emit(document, partial(upgrade_report, changes, view), partial(pod_names, names))
-        return
-    with before_a_plan(), progress_told() as progress:
-        comparison = compare_round(
-            snapshot,
-            search,
-            progress,
-            watch=progress.watch,
-            waited=waited,
-            without_evictions=without_evictions,
+        with operation(instances, choices) as (cluster, search):
+            upgraded = rounds.compare(cluster, against=against, **search)
+        view = printing.view_of(cluster.snapshot)
+        printing.show(
+            upgraded, cluster, pod_names(view.shown(p.pod for p in changed(upgraded.upgrade))), view
         )
+        return
+    earlier = read_comparison(fail_on_regression) if fail_on_regression else None
+    with operation(instances, choices) as (cluster, search):
+        if earlier is not None and _base(earlier.optimal.instance) != _base(cluster.name):
+            compared = f"{fail_on_regression} compares {earlier.optimal.instance}, not {cluster.name}"
+            raise click.UsageError(f"--fail-on-regression: {compared}")
+        result = rounds.compare(cluster, without_evictions=without_evictions, **search)
+    comparison, view = result.comparison, printing.view_of(cluster.snapshot)
     tell_solved(comparison.optimal)
-    document = with_notes(comparison.model_dump(by_alias=True), snapshot)
-    view = printing.view_of(snapshot)
-    names = view.shown(pod.pod for pod in differing(comparison))
-    printing.emit(document, partial(comparison_report, comparison, view), partial(pod_names, names))
+    printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing(comparison))), view)
     spared = comparison.without_evictions
     if comparison.optimal.stats.interrupted or (spared is not None and spared.plan.stats.interrupted):
         leave_early()

@@ -2,27 +2,17 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from .group import INCOMPLETE, INTERRUPTED, before_a_plan, leave
+from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command
-from .inputs import (
-    complete_instance,
-    effort_of,
-    effort_options,
-    input_options,
-    instance_names,
-    snapshots,
-    with_notes,
-)
+from .inputs import complete_instance, effort_options, input_options, instance_names, operation
 from .live import live_options, wants_live
 from .moving import move_options, moves_of
 from .plugin import is_plugin
 from .printing import Printing, parse_labels, pod_names, printing
-from .voice import progress_told
 
 if TYPE_CHECKING:
     from ..models.kubernetes.label_selectors import CompiledSelector
@@ -84,10 +74,7 @@ def drain(
     kube-scheduler placing what is evicted. Where no order exists, the budget, or the room that is missing, is
     named, and what opens it. Exit code 1: no order exists, or none was found.
     """
-    from ..planners.disruption.moves.chosen import chosen_nodes
-    from ..planners.disruption.moves.drain import DrainOptions
-    from ..planners.disruption.moves.drain import drain as find_order
-    from ..reports.drain import drain_report
+    from ..api import changes
 
     files = 2 if choices["input_format"] != "manifests" else 1
     live = choices["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))
@@ -97,22 +84,22 @@ def drain(
     if not (nodes or labels or all_nodes):
         raise click.UsageError("what is needed are nodes to drain: NODE..., --selector or --all-nodes")
     if all_nodes and not rolling:
-        raise click.UsageError("--all-nodes goes with --rolling K: somewhere the pods have to be")
-    search = effort_of(choices)
-    wanted = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves_of(choices))
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-        chosen = chosen_nodes(snapshot, nodes, labels, every=all_nodes)
-        with progress_told() as progress:
-            answer = find_order(
-                snapshot, chosen, wanted, search, progress, watch=progress.watch, waited=waited
-            )
+        raise click.UsageError("--all-nodes requires --rolling K")
+    with operation(instances, choices) as (cluster, search):
+        if all_nodes:
+            nodes += tuple(node.name for node in cluster.snapshot.nodes)
+        result = changes.drain(
+            cluster,
+            nodes or None,
+            selector=labels,
+            rolling=rolling,
+            leave_unmovable=leave_unmovable,
+            moves=moves_of(choices),
+            **search,
+        )
+    answer = result.answer
     moved = [move.pod for stage in answer.stages for batch in stage.batches for move in batch.moves]
-    printing.emit(
-        with_notes(answer.model_dump(by_alias=True), snapshot),
-        partial(drain_report, answer),
-        lambda: pod_names(moved),
-    )
+    printing.show(result, cluster, pod_names(moved))
     if answer.stats.interrupted:
         leave(INTERRUPTED, "interrupted; this was the best answer so far")
     if answer.verdict != "possible":

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 from click.core import ParameterSource
@@ -12,24 +11,17 @@ from click.core import ParameterSource
 from ..instances.dump import DUMP
 from .help import Command
 from .inputs import (
+    clusters,
     complete_waiting_pod,
     input_options,
     instance_names,
     limits_of,
-    search_of,
+    search_keywords,
     search_options,
-    snapshots,
-    with_notes,
 )
 from .live import live_options, wants_live
 from .printing import Printing, printing
-from .voice import news_in_time, progress_told
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from ..models.snapshot import Snapshot
-    from ..solver.options import SolveOptions
+from .voice import news_in_time, observed
 
 _OF_A_SEARCH: Final = ("time_limit", "workers", "seed", "prefer", "engine", "dask")
 
@@ -95,16 +87,24 @@ def explain(
     tried at its turn in the queue, after the pods before it were placed as kube-scheduler would place them.
     With --why the answer is about the best round instead, and comes with its proof.
     """
+    from ..api import rounds
+    from ..framework.runs.pod_names import full_name
+
     if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
         raise click.UsageError("what is needed is one INSTANCE and one POD, in this order")
     if why:
         if alone:
             raise click.UsageError("--why and --alone do not go together")
-        search = search_of(choices)
-        [(snapshot, _)] = snapshots(instances, choices)
+        search = search_keywords(choices)
+        [(cluster, _)] = clusters(instances, choices)
         in_namespace = printing.namespace is not None and "/" not in pod
         name = f"{printing.namespace}/{pod}" if in_namespace else pod
-        _prove(snapshot, name, search, printing, headline=headline, cores=cores or 1)
+        with news_in_time() as say, observed(announce=say) as progress:
+            result = rounds.why(
+                cluster, name, headline=headline, cores=cores or 1, progress=progress, **search
+            )
+        nodes = sorted(set(result.document.get("placed", {}).values()))
+        printing.show(result, cluster, (f"node/{node}" for node in nodes))
         return
     for option, given in (("--headline", headline), ("--cores", cores is not None)):
         if given:
@@ -113,41 +113,9 @@ def explain(
     for name in _OF_A_SEARCH:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name.replace('_', '-')} goes with --why only")
-    [(snapshot, _)] = snapshots(instances, choices)
-    _tell(replace(snapshot, limits=limits), pod, alone, printing)
-
-
-def _tell(snapshot: Snapshot, pod: str, alone: bool, printing: Printing) -> None:
-    """Say node by node what greedy meets."""
-    from ..framework.runs.explain import explain as explain_pod
-    from ..framework.runs.pod_names import full_name
-    from ..instances.missing_kinds import kinds_it_waits_for
-    from ..reports.explain import explain_report
-
-    name = full_name(snapshot, pod, printing.namespace)
-    with progress_told() as progress:
-        document = explain_pod(snapshot, name, alone=alone, watch=progress.watch)
-    if document["node"] is None:
-        lacking = kinds_it_waits_for(snapshot, document["pod"])
-        document["causes"] = [{"kind": "missingKind", "text": text} for text in lacking] + document["causes"]
-    report = partial(explain_report, document, replace(printing, namespace=None).view_of(snapshot))
-    names = [f"node/{node['node']}" for node in document["nodes"] if node["fits"]]
-    printing.emit(with_notes(document, snapshot), report, lambda: names)
-
-
-def _prove(
-    snapshot: Snapshot, name: str, search: SolveOptions, printing: Printing, *, headline: bool, cores: int
-) -> None:
-    """Say what the best round does with a pod or a group, and prove it; that it has a place, at once."""
-    from ..planners.diagnosis.why.question import why
-    from ..reports.why import place_found, why_report
-
-    with progress_told() as progress, news_in_time() as say:
-
-        def told(found: Mapping[str, Any]) -> None:
-            say(f"{place_found(found)}; what that costs others is looked for")
-
-        document = why(snapshot, name, search, progress, told=told, headline=headline, cores=cores)
-    nodes = sorted(set(document.get("placed", {}).values()))
-    names = [f"node/{node}" for node in nodes]
-    printing.emit(with_notes(document, snapshot), partial(why_report, document), lambda: names)
+    [(cluster, _)] = clusters(instances, choices)
+    name = full_name(cluster.snapshot, pod, printing.namespace)
+    with observed() as progress:
+        result = rounds.explain(cluster, name, alone=alone, limits=limits, progress=progress)
+    names = (f"node/{node['node']}" for node in result.document["nodes"] if node["fits"])
+    printing.show(result, cluster, names, replace(printing, namespace=None).view_of(cluster.snapshot))

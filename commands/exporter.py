@@ -9,7 +9,7 @@ import click
 
 from .group import INTERRUPTED, complain, leave, serving
 from .help import Command
-from .inputs import complete_instance, input_options, search_of, search_options, snapshots
+from .inputs import clusters, complete_instance, input_options, search_of, search_options
 from .live import live_options
 from .voice import news, voice_options
 
@@ -147,7 +147,7 @@ def _round(
 
     metrics.begun()
     start = time.monotonic()
-    [loaded] = snapshots(arguments, choices)
-    measures = measured(loaded.snapshot, search)
+    [loaded] = clusters(arguments, choices)
+    measures = measured(loaded.cluster.snapshot, search)
     metrics.solved(measures, time.monotonic() - start, time.time())
     return measures.interrupted

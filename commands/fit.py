@@ -2,25 +2,16 @@
 
 from __future__ import annotations
 
-from functools import partial
+from pathlib import Path
 from typing import Any
 
 import click
 
-from .group import INTERRUPTED, before_a_plan, leave
+from .group import INTERRUPTED, leave
 from .help import Command
-from .inputs import (
-    input_options,
-    instance_names,
-    search_of,
-    search_options,
-    several_instances,
-    snapshots,
-    with_notes,
-)
+from .inputs import input_options, limits_of, operation, search_options, several_instances
 from .live import live_options
 from .printing import Printing, printing
-from .voice import progress_told
 
 
 @click.command(
@@ -66,35 +57,20 @@ def fit(
     next one fits nowhere. Waiting pods of the same priority or a higher one come first. Nothing is evicted
     without --evict.
     """
-    from ..instances.template import load_template, template_of
-    from ..planners.capacity.fit import FitOptions
-    from ..planners.capacity.fit import fit as fit_copies
-    from ..reports.fit import fit_report
+    from ..api import rounds
 
-    search = search_of(choices)
-    if search.limits.evictions == 0 and evict:
+    if limits_of(choices).evictions == 0 and evict:
         raise click.UsageError("--evict and --no-evictions do not go together")
-    if len(instance_names(instances, choices)) > 1:
-        raise click.UsageError("fit takes one INSTANCE")
     if template == "-" and "-" in instances:
         raise click.UsageError("standard input (-) can be read only once")
-    wanted = FitOptions(most=count, evict=evict, ignore_pending=ignore_pending)
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-        copied = load_template(template, snapshot) if _is_file(template) else template_of(snapshot, template)
-        with progress_told() as progress:
-            found = fit_copies(
-                snapshot, copied, wanted, search, progress, watch=progress.watch, waited=waited
-            )
-    document = with_notes(found.model_dump(by_alias=True), snapshot)
-    names = [f"node/{node.node}" for node in found.optimal.nodes]
-    printing.emit(document, partial(fit_report, found), lambda: names)
-    if found.stats.interrupted:
+    pod = Path(template) if _is_file(template) else template
+    with operation(instances, choices) as (cluster, search):
+        result = rounds.fit(cluster, pod, most=count, evict=evict, ignore_pending=ignore_pending, **search)
+    printing.show(result, cluster, (f"node/{node.node}" for node in result.fit.optimal.nodes))
+    if result.fit.stats.interrupted:
         leave(INTERRUPTED, "interrupted; this was the best answer so far")
 
 
 def _is_file(template: str) -> bool:
     """Whether what is copied is in a file, if it is there or its name is that of one."""
-    from pathlib import Path
-
     return template == "-" or Path(template).exists() or template.endswith((".yaml", ".yml", ".json", ".gz"))

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import time
+from contextlib import contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 
+from .group import before_a_plan
 from .live import target_of, wants_live
 from .options import options
-from .voice import is_verbose, news, note, progress_told
+from .voice import is_verbose, news, note, observed, progress_told
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -17,9 +20,11 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem
 
+    from ..api.clusters import Cluster
     from ..models.eviction_limits import EvictionLimits, PodSelector
     from ..models.kubernetes.features import FeatureGates
     from ..models.kubernetes.kube_version import KubeVersion
+    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
 
@@ -248,78 +253,66 @@ def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list
 class Loaded(NamedTuple):
     """An instance, and the seconds that it took to read it."""
 
-    snapshot: Snapshot
+    cluster: Cluster
     seconds: float
 
 
-def snapshots(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
-    """Load one instance after the other, each under the name that the user gave it."""
-    from dataclasses import replace
+def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
+    """Load each instance in turn and write its notes to stderr."""
+    from ..api.clusters import live, load
 
-    from ..instances import catalogue
-    from ..instances.manifests import load_snapshot
+    how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
+    for name in instance_names(arguments, choices):
+        start = time.monotonic()
+        with progress_told() as progress:
+            if wants_live(arguments, choices):
+                target = target_of(choices)
+                cluster = live(
+                    context=target.context, kubeconfig=target.kubeconfig, **how, watch=progress.watch
+                )
+            elif choices["input_format"] == OPENB:
+                cluster = _openb(arguments, choices, progress.watch)
+            else:
+                cluster = load(name, **how, watch=progress.watch)
+        tell(cluster.name, cluster.notes)
+        tell_read(cluster.snapshot)
+        yield Loaded(cluster, time.monotonic() - start)
+
+
+def _openb(files: Sequence[str], choices: Mapping[str, Any], watch: ProgressListener) -> Cluster:
+    from ..api.clusters import Cluster
+    from ..instances.traces.openb import load_openb
+    from ..instances.traces.openb_options import OpenbOptions
     from ..models.kubernetes.features import FeatureGates
 
-    gates = FeatureGates.parse(choices["feature_gates"])
-    names = instance_names(arguments, choices)
-    if wants_live(arguments, choices):
-        yield _live(choices, gates)
-        return
-    if choices["input_format"] == OPENB:
-        from ..instances.traces.openb import load_openb
-        from ..instances.traces.openb_options import OpenbOptions
-
-        wanted = OpenbOptions.parse(choices["format_options"])
-        nodes, pods = arguments
-        start = time.monotonic()
-        with progress_told() as progress:
-            snapshot = load_openb(
-                nodes, pods, wanted, now=choices["now"], feature_gates=gates, watch=progress.watch
-            )
-        tell_read(snapshot)
-        yield Loaded(replace(snapshot, kube_version=choices["kube_version"]), time.monotonic() - start)
-        return
-    for name in names:
-        start = time.monotonic()
-        with progress_told() as progress:
-            snapshot = load_snapshot(
-                [catalogue.locate(name)],
-                now=choices["now"],
-                expand=choices["expand"],
-                feature_gates=gates,
-                watch=progress.watch,
-            )
-        yield _told(replace(snapshot, name=name), choices, start)
+    gates, wanted = (
+        FeatureGates.parse(choices["feature_gates"]),
+        OpenbOptions.parse(choices["format_options"]),
+    )
+    snapshot = load_openb(files[0], files[1], wanted, now=choices["now"], feature_gates=gates, watch=watch)
+    return Cluster(replace(snapshot, kube_version=choices["kube_version"]))
 
 
-def _live(choices: Mapping[str, Any], gates: FeatureGates) -> Loaded:
-    start = time.monotonic()
-    snapshot = live_cluster(choices, gates, now=choices["now"], expand=choices["expand"])
-    return _told(snapshot, choices, start)
-
-
-def live_cluster(
-    choices: Mapping[str, Any], gates: FeatureGates, *, now: datetime | None = None, expand: bool = False
-) -> Snapshot:
-    """Read the cluster that kubectl reaches; what is to be told about it is not told."""
+def live_cluster(choices: Mapping[str, Any], gates: FeatureGates) -> Snapshot:
+    """Load the live cluster for a scenario, which supplies the feature gates."""
     from ..instances.live.cluster import live_snapshot
 
     with progress_told() as progress:
-        return live_snapshot(
-            target_of(choices), now=now, expand=expand, feature_gates=gates, watch=progress.watch
-        )
+        return live_snapshot(target_of(choices), feature_gates=gates, watch=progress.watch)
 
 
-def _told(snapshot: Snapshot, choices: Mapping[str, Any], start: float) -> Loaded:
-    """Return a snapshot for the release that is asked for, with all notes; what is to be told is told."""
-    from dataclasses import replace
-
-    snapshot = replace(snapshot, kube_version=choices["kube_version"])
-    notes = notes_of(snapshot)
-    tell(snapshot.name, notes)
-    snapshot = replace(snapshot, notes=tuple(notes))
-    tell_read(snapshot)
-    return Loaded(snapshot, time.monotonic() - start)
+@contextmanager
+def operation(
+    arguments: Sequence[str], choices: Mapping[str, Any]
+) -> Iterator[tuple[Cluster, dict[str, Any]]]:
+    """Load a command's only instance; yield it with the search and progress keywords for the API."""
+    search = search_keywords(choices)
+    if len(instance_names(arguments, choices)) > 1:
+        raise click.UsageError(f"{click.get_current_context().command.name} takes one INSTANCE")
+    with before_a_plan():
+        [(cluster, waited)] = clusters(arguments, choices)
+        with observed(waited) as progress:
+            yield cluster, {**search, "progress": progress}
 
 
 def tell_read(snapshot: Snapshot) -> None:
@@ -330,26 +323,11 @@ def tell_read(snapshot: Snapshot) -> None:
         news(what_was_read(snapshot))
 
 
-def notes_of(snapshot: Snapshot) -> list[str]:
-    """Return the notes about an input, one line each."""
-    from ..framework.rules.hierarchy import overlooked_parents
-    from ..instances.missing_kinds import missing_kinds
-
-    kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items()))
-    ignored = [f"kinds that play no part: {kinds}"] if kinds else []
-    return [*ignored, *snapshot.notes, *missing_kinds(snapshot), *overlooked_parents(snapshot)]
-
-
 def tell(name: str, notes: Iterable[str]) -> None:
     """Write notes to stderr."""
     for words in notes:
         where = "" if words.startswith(f"{name}: ") else f"{name}: "
         note(f"{where}{words}")
-
-
-def with_notes(document: dict[str, Any], snapshot: Snapshot) -> dict[str, Any]:
-    """Add the notes about its input to a document, if there are any."""
-    return {**document, "notes": list(snapshot.notes)} if snapshot.notes else document
 
 
 def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:
@@ -364,20 +342,22 @@ def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:
     return EvictionLimits(evictions, choices["max_violations"], choices["never_evict"])
 
 
-def effort_of(choices: Mapping[str, Any]) -> SolveOptions:
-    """Read how much a search may take, where the command has no other options of a search."""
-    from ..solver.options import SolveOptions
+def search_keywords(choices: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the search options as keywords for the API, validated here so that errors name flags."""
+    from ..api.search import TYPES
 
-    given = {name: choices[name] for name in ("time_limit", "workers", "seed")}
-    return SolveOptions(**{name: value for name, value in given.items() if value is not None})
+    search = search_of(choices)
+    return {name: getattr(search, name) for name in TYPES}
 
 
 def search_of(choices: Mapping[str, Any]) -> SolveOptions:
-    """Read the options of a search."""
+    """Read the search options that a command has."""
     from ..solver.options import SolveOptions
 
-    given = {name: choices[name] for name in ("time_limit", "workers", "seed", "prefer", "engine", "dask")}
-    given["limits"] = limits_of(choices)
+    given = {
+        name: choices.get(name) for name in ("time_limit", "workers", "seed", "prefer", "engine", "dask")
+    }
+    given["limits"] = limits_of(choices) if "max_evictions" in choices else None
     search = SolveOptions(**{name: value for name, value in given.items() if value is not None})
     if search.engine != "local":
         from ..solver.decomposition.engine import require_engine

@@ -6,20 +6,24 @@ The document of a command is always whole; what is filtered, grouped and widened
 from __future__ import annotations
 
 import sys
+from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import wraps
+from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
 from .help import shared_option
-from .voice import note, voice_options
+from .inputs import tell
+from .voice import news, note, voice_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from rich.console import RenderableType
 
+    from ..api.clusters import Cluster
+    from ..api.results import Result
     from ..models.kubernetes.label_selectors import CompiledSelector
     from ..models.kubernetes.node import Node
     from ..models.kubernetes.pod import Pod
@@ -85,6 +89,20 @@ class Printing:
         """Return the view of an input."""
         return self.view(snapshot.name, snapshot.pods, snapshot.nodes)
 
+    def show(
+        self,
+        result: Result,
+        cluster: Cluster,
+        names: Iterable[str] = (),
+        view: View | None = None,
+        **layout: bool,
+    ) -> None:
+        """Write a result to stdout, and to stderr the notes that loading the cluster did not report."""
+        tell(cluster.name, (line for line in result.notes if line not in cluster.notes))
+        report: Callable[..., RenderableType] = result.report
+        document = result.dump() if self.output in _DOCUMENTS else {}
+        self.emit(document, report if view is None else partial(report, view), lambda: names, **layout)
+
     def emit(
         self,
         document: Mapping[str, Any] | Sequence[Any],
@@ -114,8 +132,12 @@ class Printing:
 
             click.echo("".join(f"{shown(name)}\n" for name in names()), nl=False)
         elif self.output in _DOCUMENTS:
+            from ..models.plan_model import versioned
             from ..reports.document import as_json, as_yaml
 
+            document = (
+                versioned(document) if isinstance(document, Mapping) else list(map(versioned, document))
+            )
             text = as_json(document, compact=compact) if self.output == "json" else as_yaml(document)
             click.echo(text, nl=False)
         else:
@@ -142,6 +164,19 @@ def check_second_output(option: str, path: str, output: str) -> None:
     if path == STANDARD_OUTPUT and output not in ("table", "wide"):
         raise click.UsageError(f"{option} - and -o {output} would be in one another's way on standard output")
     require_writable(path)
+
+
+def save_changes(path: str, changes: Mapping[str, Any] | None, otherwise: str = "") -> None:
+    """Write a file for `what-if --scenario`, or say why there are no changes to write."""
+    from ..models.plan_model import versioned
+    from ..reports.document import as_yaml
+    from ..reports.output_file import output_file
+
+    if changes is None:
+        news(f"{path} was not written: {otherwise}")
+        return
+    with output_file(path) as file:
+        file.write(as_yaml(versioned(changes)))
 
 
 def pod_names(keys: Iterable[str]) -> list[str]:

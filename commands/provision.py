@@ -2,29 +2,19 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import INTERRUPTED, before_a_plan, leave
+from .group import INTERRUPTED, leave
 from .help import Command
-from .inputs import (
-    input_options,
-    instance_names,
-    refuse_twice,
-    search_of,
-    search_options,
-    several_instances,
-    snapshots,
-    with_notes,
-)
+from .inputs import input_options, operation, refuse_twice, search_options, several_instances
 from .live import live_options
 from .moving import move_options, moves_of
-from .printing import Printing, check_second_output, printing
-from .voice import is_verbose, news, progress_told
+from .printing import Printing, check_second_output, printing, save_changes
 
 if TYPE_CHECKING:
+    from ..api.advice import Advice
     from ..models.moves import MoveOptions
     from ..models.results.consolidation import Consolidation
     from ..models.results.provision import Provision
@@ -89,41 +79,30 @@ def provision(
     what the cluster autoscaler's estimator would order. Nothing is evicted, and every filter holds
     (docs/provision.md).
     """
+    from ..api import changes
     from ..instances.node_groups.file import load_catalogue
-    from ..instances.what_if.apply import changed_by
-    from ..planners.capacity.provision.answer import provision as cheapest
-    from ..reports.consolidation import consolidation_report
-    from ..reports.provision import provision_report
 
-    search = search_of(choices)
-    if len(instance_names(instances, choices)) > 1:
-        raise click.UsageError("provision takes one INSTANCE")
     refuse_twice((*instances, *node_groups))
     if write_changes is not None:
         check_second_output("--write-changes", write_changes, printing.output)
-    budget = None if max_price is None else _price(max_price)
+    if max_price is not None:
+        _check_price(max_price)
     moves = _moves(choices, group_label, consolidate=consolidate)
     if consolidate and max_price is not None:
         raise click.UsageError("--max-price does not go with --consolidate")
-    with before_a_plan():
-        catalogue = load_catalogue(node_groups)
-        [(snapshot, waited)] = snapshots(instances, choices)
-        with progress_told() as progress:
-            asked = (snapshot, catalogue, changed_by)
-            heard: dict[str, Any] = {"begin": _tell, "watch": progress.watch, "waited": waited}
-            found: Provision | Consolidation
-            if consolidate:
-                from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
-
-                found = cheapest_left(*asked, moves, group_label, search, **heard)
-                bought, report = found.optimal.bought, partial(consolidation_report, found)
-            else:
-                found = cheapest(*asked, budget, search, progress, **heard)
-                bought, report = found.purchase.bought, partial(provision_report, found)
-    _write(found.changes, write_changes)
-    names = [f"node/{node}" for group in bought for node in group.nodes]
-    printing.emit(with_notes(found.model_dump(by_alias=True), snapshot), report, lambda: names)
-    if found.interrupted:
+    catalogue = load_catalogue(node_groups)
+    result: Advice[Provision] | Advice[Consolidation]
+    with operation(instances, choices) as (cluster, search):
+        if consolidate:
+            result = changes.consolidate(cluster, catalogue, group_label=group_label, moves=moves, **search)
+            bought = result.answer.optimal.bought
+        else:
+            result = changes.provision(cluster, catalogue, max_price=max_price, **search)
+            bought = result.answer.purchase.bought
+    if write_changes is not None:
+        save_changes(write_changes, result.answer.changes, "nothing is bought")
+    printing.show(result, cluster, (f"node/{node}" for group in bought for node in group.nodes))
+    if result.answer.interrupted:
         leave(INTERRUPTED, f"interrupted; this was the best {'answer' if consolidate else 'purchase'} so far")
 
 
@@ -137,29 +116,10 @@ def _moves(choices: dict[str, Any], group_label: str, *, consolidate: bool) -> M
     return moves
 
 
-def _price(text: str) -> int:
+def _check_price(text: str) -> None:
     from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
 
     try:
-        return in_millionths(text, MOST_OF_ALL)
+        in_millionths(text, MOST_OF_ALL)
     except ValueError as error:
         raise click.UsageError(f"--max-price: {error}") from None
-
-
-def _tell(words: str) -> None:
-    if is_verbose():
-        news(words)
-
-
-def _write(changes: dict[str, Any] | None, path: str | None) -> None:
-    """Write changes of the cluster to a file; where nothing is bought or returned there are none."""
-    from ..reports.document import as_yaml
-    from ..reports.output_file import output_file
-
-    if path is None:
-        return
-    if changes is None:
-        news(f"{path} was not written: nothing is bought")
-        return
-    with output_file(path) as file:
-        file.write(as_yaml(changes))

@@ -2,28 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import click
 
-from .group import INTERRUPTED, before_a_plan, leave
+from .group import INTERRUPTED, leave
 from .help import Command
-from .inputs import (
-    effort_of,
-    effort_options,
-    input_options,
-    instance_names,
-    prefer_option,
-    several_instances,
-    snapshots,
-    with_notes,
-)
+from .inputs import effort_options, input_options, operation, prefer_option, several_instances
 from .live import live_options
 from .moving import move_options, moves_of
 from .printing import Printing, check_second_output, pod_names, printing
-from .voice import progress_told
+
+if TYPE_CHECKING:
+    from ..models.results.rebalance import MoveGoal
 
 _GOALS: Final = ("admit", "free-nodes", "cheapest", "spread", "pack")
 
@@ -65,9 +56,9 @@ Examples:
 @input_options
 def rebalance(
     instances: tuple[str, ...],
-    goal: str,
+    goal: MoveGoal,
     max_moves: int | None,
-    least: str | None,
+    least: Literal["memory"] | None,
     price: str,
     frontier: bool,
     plot: str | None,
@@ -80,9 +71,7 @@ def rebalance(
     anew, bound where it passes every filter. The best gain by proof, then the fewest moves, stands beside
     what users have today. Every step is replayed (docs/rebalance.md).
     """
-    from ..planners.disruption.rebalance.api import rebalance as search_moves
-    from ..planners.disruption.rebalance.round import MoveWishes
-    from ..reports.rebalance import rebalance_report
+    from ..api import changes
 
     if plot is not None and not frontier:
         raise click.UsageError("--plot goes with --frontier only")
@@ -96,31 +85,22 @@ def rebalance(
         raise click.UsageError(
             f"--price goes with --goal free-nodes or cheapest; --goal {goal} counts no price"
         )
-    if len(instance_names(instances, choices)) > 1:
-        raise click.UsageError("rebalance takes one INSTANCE")
-    search = replace(effort_of(choices), prefer=choices["prefer"])
-    wishes = MoveWishes(
-        goal=goal,  # type: ignore[arg-type]
-        most=max_moves,
-        memory=least == "memory",
-        price=price,
-        options=moves_of(choices),
-    )
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-        with progress_told() as progress:
-            found = search_moves(
-                snapshot, wishes, search, progress, frontier=frontier, watch=progress.watch, waited=waited
-            )
-    view = printing.view_of(snapshot)
+    with operation(instances, choices) as (cluster, search):
+        result = changes.rebalance(
+            cluster,
+            goal,
+            max_moves=max_moves,
+            least=least,
+            frontier=frontier,
+            price=price,
+            moves=moves_of(choices),
+            **search,
+        )
+    found, view = result.answer, printing.view_of(cluster.snapshot)
     if plot is not None:
         from ..reports.figures import draw_front
 
         draw_front(plot, found)
-    printing.emit(
-        with_notes(found.model_dump(by_alias=True), snapshot),
-        partial(rebalance_report, found, view),
-        lambda: pod_names(view.shown([move.pod for move in found.optimal.moves])),
-    )
+    printing.show(result, cluster, pod_names(view.shown(move.pod for move in found.optimal.moves)), view)
     if found.stats.interrupted:
         leave(INTERRUPTED, "interrupted; this was the best answer so far")

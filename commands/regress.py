@@ -9,7 +9,7 @@ import click
 
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command, CommandGroup
-from .inputs import complete_instance, effort_of, effort_options, kube_version_option
+from .inputs import complete_instance, effort_options, kube_version_option, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
 from .suites import complete_suite, judged_suite, known_after, load_rounds, solved_suite, write
@@ -102,7 +102,7 @@ def init(
     from ..models.kubernetes.features import FeatureGates
     from ..reports.suite_file import known_text, suite_text
 
-    effort_of(choices)  # refuses what is no effort before anything is read
+    search_of(choices)  # refuses what is no effort before anything is read
     effort = {"timeLimit": choices["time_limit"], "workers": choices["workers"], "seed": choices["seed"]}
     gates_off = FeatureGates.parse(feature_gates).off
     file, known_file, document = new_suite(suite, instances, kube_version, gates_off, effort)

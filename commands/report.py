@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .help import Command
-from .inputs import OPENB, complete_instance, input_options, snapshots
+from .inputs import OPENB, clusters, complete_instance, input_options
 from .study_report import is_study, page_of_study
 from .voice import note, progress_told, voice_options
 
@@ -228,8 +228,8 @@ def _snapshot(rounds: Rounds, named: Sequence[str], choices: Mapping[str, Any]) 
     if not words:
         note(_what_is_missing(rounds.instance))
         return None
-    [(snapshot, _)] = snapshots(words, choices)
-    return snapshot
+    [(cluster, _)] = clusters(words, choices)
+    return cluster.snapshot
 
 
 def _what_is_missing(name: str) -> str:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import sys
-from contextlib import ExitStack
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import click
 
@@ -22,10 +19,7 @@ from .voice import is_quiet
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-    from ..models.inputs.scenario import Scenario
     from ..models.kubernetes.kube_version import KubeVersion
-    from ..reports.output_file import OutputFile
-    from ..simulation.engine import Simulation
 
 
 def complete_scenario(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -73,7 +67,7 @@ Your own cluster, for a scenario that says `cluster: {{files: [cluster.json]}}`:
 @printing("json", "yaml")
 def simulate(
     scenario: str | None,
-    scheduler: str,
+    scheduler: Literal["greedy", "optimal", "both"],
     log: str | None,
     metrics: str | None,
     feature_gates: str,
@@ -88,13 +82,8 @@ def simulate(
     cluster that kubectl reaches, and its time, take the place of the scenario's own. A run with the same seed
     is the same to the byte.
     """
-    from ..instances import catalogue, scenarios
-    from ..instances.scenarios.loader import load_scenario
-    from ..models.kubernetes.features import FeatureGates
-    from ..reports.output_file import output_file
-    from ..reports.simulation import simulation_report
-    from ..simulation.prometheus import prometheus
-    from ..simulation.summary import document_of
+    from ..api import simulations
+    from ..instances import scenarios
 
     if scenario is None and is_plugin():
         raise click.UsageError("what is needed is a SCENARIO; `kubectl kubestow instances` lists some")
@@ -103,62 +92,12 @@ def simulate(
         raise click.UsageError("what is needed beside --live is a SCENARIO: what happens, and for how long")
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise click.UsageError("--log and --metrics cannot be one file")
-    gates = FeatureGates.parse(feature_gates)
-    loaded = load_scenario(
-        scenarios.locate(scenarios.NAMES[0] if scenario is None else scenario),
-        catalogue.locate,
-        gates,
-        partial(live_cluster, choices) if choices["live"] else None,
-    )
-    loaded = replace(loaded, snapshot=replace(loaded.snapshot, kube_version=kube_version))
-    tell(loaded.name, _notes_of(loaded))
+    name = scenarios.NAMES[0] if scenario is None else scenario
+    live = partial(live_cluster, choices) if choices["live"] else None
+    loaded = simulations.read_scenario(name, kube_version, feature_gates, live)
+    tell(loaded.name, loaded.snapshot.notes)
     tell_read(loaded.snapshot)
-    chosen = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
-    with ExitStack() as stack:
-        files = {path: stack.enter_context(output_file(path)) for path in (log, metrics) if path is not None}
-        runs = {
-            name: _run(loaded, name, None if log is None else files[log], len(chosen) > 1) for name in chosen
-        }
-        if metrics is not None:
-            files[metrics].write(prometheus(runs))
-    document = document_of(loaded, runs)
-    printing.emit(document, partial(simulation_report, document))
-
-
-def _notes_of(scenario: Scenario) -> list[str]:
-    """Return the notes about a scenario's cluster; objects that events add later are not missing."""
-    from ..instances.missing_kinds import OWNERS, missing_kinds, missing_owners
-    from ..models.inputs.scenario import Put
-
-    snapshot = scenario.snapshot
-    puts = (event.action for event in scenario.events if isinstance(event.action, Put))
-    coming = {item.kind for put in puts for item in put.objects}
-    without = {*coming, *OWNERS, "Workload"}  # without one a group of v1alpha1 is refused all the same
-    if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
-        without |= {"PodGroup", "CompositePodGroup"}  # they may be made on the way
-    missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
-    return [*snapshot.notes, *missing]
-
-
-def _run(scenario: Scenario, name: str, log: OutputFile | None, several: bool) -> Simulation:
-    from ..reports.document import as_json
-    from ..reports.simulation import SimulationProgress
-    from ..simulation.engine import Simulation
-    from ..simulation.greedy import GreedyScheduler
-
-    if name == "greedy":
-        run = Simulation(scenario, GreedyScheduler)
-    else:
-        from ..planners.comparison.simulate import OptimalScheduler
-
-        run = Simulation(scenario, OptimalScheduler)
-    if log is not None:
-        first = {"scheduler": name} if several else {}
-        run.record.sink = lambda entry: log.write(as_json({**first, **entry}, compact=True))
-    if is_quiet():
-        run.run()
-        return run
-    progress = SimulationProgress(sys.stderr, name, scenario.duration / 1e9)
-    run.run(progress)
-    progress.close()
-    return run
+    result = simulations.simulate(
+        loaded, scheduler=scheduler, log=log, metrics=metrics, show_progress=not is_quiet()
+    )
+    printing.emit(result.dump(), result.report)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
 from typing import Any
 
 import click
@@ -11,18 +9,10 @@ import click
 from ..instances.dump import DUMP
 from .group import before_a_plan, leave_early
 from .help import Command
-from .inputs import (
-    input_options,
-    instance_names,
-    search_of,
-    search_options,
-    several_instances,
-    snapshots,
-    with_notes,
-)
+from .inputs import clusters, input_options, search_keywords, search_options, several_instances
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import progress_told, tell_solved
+from .voice import observed, tell_solved
 
 
 @click.command(
@@ -82,35 +72,25 @@ def solve(
     first bundled one is solved, or kubectl's cluster by `kubectl kubestow solve`. With several, each is a
     round of its own, and one line in JSON.
     """
-    from ..reports.plan import plan_report
-    from ..solver.api import solve_greedy_round, solve_round
+    from ..api import rounds
 
     if topology_key is not None and show != "topology":
         raise click.UsageError("--topology-key goes with --show topology only")
-    search = search_of(choices)
-    several = len(instance_names(instances, choices)) > 1
+    search = search_keywords(choices)
+    topology = topology_key or show == "topology"
     with before_a_plan():
-        loaded = list(snapshots(instances, choices))
-    for snapshot, waited in loaded:
-        with before_a_plan(), progress_told() as progress:
+        loaded = list(clusters(instances, choices))
+    several = len(loaded) > 1
+    for cluster, waited in loaded:
+        with before_a_plan(), observed(waited) as progress:
             if scheduler == "greedy":
-                limited = replace(snapshot, limits=search.limits)
-                solved = solve_greedy_round(limited, search.prefer, watch=progress.watch, waited=waited)
+                rules = {name: search[name] for name in ("prefer", "limits")}
+                result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
             else:
-                solved = solve_round(snapshot, search, progress, watch=progress.watch, waited=waited)
-        plan = solved.plan
+                result = rounds.solve(cluster, topology=topology, progress=progress, **search)
+        plan, view = result.plan, printing.view_of(cluster.snapshot)
         tell_solved(plan)
-        document = with_notes(plan.model_dump(by_alias=True), snapshot)
-        view = printing.view_of(snapshot)
-        report = partial(plan_report, plan, view)
-        if show == "topology":
-            from ..reports.topology import topology_report
-            from ..solver.plans.topology import topology
-
-            picture = topology(solved, topology_key)
-            document["topology"] = picture.model_dump(by_alias=True)
-            report = partial(topology_report, plan, picture, view)
-        left_out = view.shown(pod.pod for pod in plan.unschedulable)
-        printing.emit(document, report, partial(pod_names, left_out), compact=several, several=several)
+        names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))
+        printing.show(result, cluster, names, view, compact=several, several=several)
         if plan.stats.interrupted:
             leave_early()

@@ -14,7 +14,7 @@ import click
 from ..instances.dump import DUMP
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command
-from .inputs import OPENB, complete_instance, input_options, search_of, search_options, snapshots, stdin_once
+from .inputs import OPENB, clusters, complete_instance, input_options, search_of, search_options, stdin_once
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from types import FrameType
 
+    from ..api.clusters import Cluster
     from ..models.results.study import StudiedInstance, Study
-    from ..models.snapshot import Snapshot
 
 
 @click.command(
@@ -69,8 +69,8 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
             study_into(instances, printing, choices, interrupted)
         return
     refuse_stray_options()
+    from ..api.studies import run_study
     from ..models.results.study import ERROR
-    from ..studies.batch import study as solve_all
 
     options = search_of(choices)
     number = 0
@@ -83,7 +83,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
 
     with _interrupts_noted() as interrupted:
         loaded = _loaded(instances, choices, interrupted)
-        result = solve_all(loaded, options, tell, interrupted)
+        result = run_study(loaded, options, tell, interrupted).study
         _write(result, printing)
     if result.interrupted:
         leave(INTERRUPTED, "interrupted; these are the instances that were done")
@@ -94,7 +94,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
 
 def _loaded(
     instances: Sequence[str], choices: Mapping[str, Any], interrupted: Callable[[], bool]
-) -> list[Snapshot | StudiedInstance]:
+) -> list[Cluster | StudiedInstance]:
     """Read the instances; what cannot be read has its row already.
 
     Raises
@@ -116,13 +116,13 @@ def _loaded(
     groups: list[tuple[list[str], Mapping[str, Any]]] = [(group, of_files) for group in names if group]
     if live:
         groups.append(([], choices))
-    loaded: list[Snapshot | StudiedInstance] = []
+    loaded: list[Cluster | StudiedInstance] = []
     first: KubestowError | None = None
     for group, how in groups:
         if interrupted():
             break
         try:
-            loaded += [item.snapshot for item in snapshots(group, how)]
+            loaded += [item.cluster for item in clusters(group, how)]
         except KubestowError as error:
             if group and group != ["-"] and is_study(group[0]):
                 raise click.UsageError(f"{group[0]} is a study file: --into DIR runs it") from None

@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import INTERRUPTED, before_a_plan, leave
+from .group import INTERRUPTED, leave
 from .help import Command
 from .inputs import (
     complete_waiting_pod,
     input_options,
     instance_names,
+    operation,
     refuse_twice,
-    search_of,
     search_options,
-    snapshots,
-    with_notes,
 )
 from .live import live_options, wants_live
-from .printing import Printing, check_second_output, printing
-from .voice import news, progress_told
+from .printing import Printing, check_second_output, printing, save_changes
 
 if TYPE_CHECKING:
     from ..models.results.suggest import SuggestDocument
@@ -93,38 +89,33 @@ def suggest(
     after which the best plan of the changed cluster places it, and leaves no other pod worse off. Each
     is solved and replayed, and comes as kubectl commands and as changes for `kubestow what-if`.
     """
+    from ..api import changes
     from ..instances.node_groups.templates import load_templates
     from ..instances.step_costs import load_costs
-    from ..instances.what_if.apply import changed_by
-    from ..models.inputs.step_costs import StepCosts
-    from ..planners.diagnosis.suggest.question import suggest as find
-    from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
-    from ..reports.suggest import suggest_report
 
     instances, name = _split(words, all_pending, choices)
     if save is not None:
         check_second_output("--save", save, printing.output)
-    search = search_of(choices)
     refuse_twice((*instances, *node_groups, *([] if costs is None else [costs])))
-    wanted = SuggestOptions(
-        alternatives=alternatives,
-        others_may_wait=others_may_wait,
-        costs=StepCosts() if costs is None else load_costs(costs),
-        node_groups=tuple(item for path in node_groups for item in load_templates(path)),
-    )
+    step_costs = None if costs is None else load_costs(costs)
+    templates = [item for path in node_groups for item in load_templates(path)]
     if name is not None and printing.namespace is not None and "/" not in name:
         name = f"{printing.namespace}/{name}"
-    names = None if name is None else [name]
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-        with progress_told() as progress:
-            found = find(
-                snapshot, names, wanted, search, changed_by, progress, watch=progress.watch, waited=waited
-            )
+    with operation(instances, choices) as (cluster, search):
+        result = changes.suggest(
+            cluster,
+            name,
+            alternatives=alternatives,
+            others_may_wait=others_may_wait,
+            costs=step_costs,
+            node_groups=templates,
+            **search,
+        )
+    found = result.answer
     if save is not None:
-        _save(found, save)
-    document = with_notes(found.model_dump(by_alias=True), snapshot)
-    printing.emit(document, partial(suggest_report, found), lambda: _changed(found))
+        first = next((each.suggestions[0].changes for each in found.answers if each.suggestions), None)
+        save_changes(save, first, "there is no suggestion")
+    printing.show(result, cluster, _changed(found))
     if found.interrupted:
         leave(INTERRUPTED, "interrupted; this was known so far")
 
@@ -145,15 +136,3 @@ def _changed(found: SuggestDocument) -> list[str]:
     firsts = [first for each in found.answers for first in each.suggestions[:1]]
     objects = [step.object.partition(" ") for first in firsts for step in first.steps]
     return list(dict.fromkeys(f"{kind.lower()}/{key}" for kind, _, key in objects))
-
-
-def _save(found: SuggestDocument, path: str) -> None:
-    from ..reports.document import as_yaml
-    from ..reports.output_file import output_file
-
-    first = next((each.suggestions[0] for each in found.answers if each.suggestions), None)
-    if first is None:
-        news(f"{path} was not written: there is no suggestion")
-        return
-    with output_file(path) as file:
-        file.write(as_yaml(first.changes))

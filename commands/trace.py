@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Any
 
 import click
 
 from ..instances.dump import DUMP
 from .help import Command
-from .inputs import input_options, instance_names, several_instances, snapshots
+from .inputs import clusters, input_options, several_instances
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import progress_told
+from .voice import observed
 
 
 @click.command(
@@ -37,14 +36,12 @@ def trace(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
     A row for each cycle, in queue order: where the pod goes, or why nowhere. In JSON, where each instance is
     one line, there are every node's rejection, every score and every victim.
     """
-    from ..framework.runs.trace import trace as trace_round
-    from ..reports.trace import trace_report
+    from ..api import rounds
 
-    several = len(instance_names(instances, choices)) > 1
-    for snapshot, _ in list(snapshots(instances, choices)):
-        with progress_told() as progress:
-            document = trace_round(snapshot, progress.watch)
-        view = printing.view_of(snapshot)
-        report = partial(trace_report, snapshot.name, document, view)
-        names = partial(pod_names, view.shown(cycle["pod"] for cycle in document["cycles"]))
-        printing.emit(document, report, names, compact=True, several=several)
+    loaded = list(clusters(instances, choices))
+    for cluster, _ in loaded:
+        with observed() as progress:
+            result = rounds.trace(cluster, progress=progress)
+        view = printing.view_of(cluster.snapshot)
+        names = pod_names(view.shown(cycle["pod"] for cycle in result.document["cycles"]))
+        printing.show(result, cluster, names, view, compact=True, several=len(loaded) > 1)

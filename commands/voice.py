@@ -15,6 +15,7 @@ from .help import shared_option
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from ..api.observer import Observer
     from ..models.plan import Plan
     from ..reports.progress import Listener
 
@@ -139,3 +140,14 @@ def progress_told() -> Iterator[Listener]:
     else:
         with ProgressReport(sys.stderr) as progress:
             yield progress
+
+
+@contextmanager
+def observed(waited: float = 0.0, announce: Callable[[str], None] | None = None) -> Iterator[Observer]:
+    """Show an operation's progress. Status lines go to `announce`, or with `--verbose` to stderr."""
+    from ..api.observer import Observer
+
+    with progress_told() as progress:
+        yield Observer(
+            progress, progress.watch, announce or (news if is_verbose() else lambda _: None), waited
+        )

@@ -2,27 +2,17 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .group import INTERRUPTED, before_a_plan, leave
+from .group import INTERRUPTED, leave
 from .help import Command
-from .inputs import (
-    input_options,
-    instance_names,
-    refuse_twice,
-    search_of,
-    search_options,
-    several_instances,
-    snapshots,
-    with_notes,
-)
+from .inputs import input_options, operation, refuse_twice, search_options, several_instances
 from .live import live_options
 from .options import options
-from .printing import Printing, pod_names, printing
-from .voice import is_verbose, news, progress_told
+from .printing import Printing, pod_names, printing, save_changes
+from .voice import tell_solved
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -85,49 +75,35 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
     options spell are one scenario, and each --scenario file (docs/what-if.md) is another one of the same
     cluster.
     """
-    from ..instances.what_if.apply import changed_by
-    from ..planners.comparison.what_if import what_if as solve_all
-    from ..reports.narration import what_was_solved
-    from ..reports.what_if import changed, what_if_report
+    from ..api import changes
+    from ..reports.what_if import changed
 
-    search = search_of(choices)
-    if len(instance_names(instances, choices)) > 1:
-        raise click.UsageError("what-if takes one INSTANCE")
     files = (path for name in _FILES for path in choices[name])
     refuse_twice((*instances, *files))
     change_sets = _change_sets(choices, save)
-    with before_a_plan():
-        [(snapshot, waited)] = snapshots(instances, choices)
-        scenarios = [changed_by(snapshot, change_set) for change_set in change_sets]
-        with progress_told() as progress:
-            answer = solve_all(
-                snapshot, scenarios, search, progress, begin=_tell_round, watch=progress.watch, waited=waited
-            )
-    if is_verbose():
-        for solved in (answer.before, *(scenario.after for scenario in answer.scenarios)):
-            news(what_was_solved(solved.optimal))
-    clusters = [snapshot, *(scenario.snapshot for scenario in scenarios)]
+    with operation(instances, choices) as (cluster, search):
+        if save is not None:
+            save_changes(save, change_sets[-1].document())
+        result = changes.what_if(cluster, *change_sets, **search)
+    answer = result.answer
+    for solved in (answer.before, *(scenario.after for scenario in answer.scenarios)):
+        tell_solved(solved.optimal)
+    states = [*reversed(result.snapshots), cluster.snapshot]
     view = printing.view(
-        snapshot.name,
-        (pod for cluster in reversed(clusters) for pod in cluster.pods),
-        (node for cluster in reversed(clusters) for node in cluster.nodes),
+        cluster.name,
+        (pod for each in states for pod in each.pods),
+        (node for each in states for node in each.nodes),
     )
-    names = [pod.pod for scenario in answer.scenarios for pod in changed(scenario)]
-    printing.emit(
-        with_notes(answer.model_dump(by_alias=True), snapshot),
-        partial(what_if_report, answer, view),
-        lambda: pod_names(view.shown(names)),
-    )
+    names = view.shown(pod.pod for scenario in answer.scenarios for pod in changed(scenario))
+    printing.show(result, cluster, pod_names(names), view)
     if answer.interrupted:
         leave(INTERRUPTED, "interrupted; these are the rounds that were solved")
 
 
 def _change_sets(choices: dict[str, Any], save: str | None) -> list[ChangeSet]:
-    """Read the scenarios, those of files first; the options' own is written down where that is wanted."""
+    """Read the scenarios, those of files first, then the one that the options describe."""
     from ..instances.what_if.file import load_changes
     from ..instances.what_if.options import changes_of
-    from ..reports.document import as_yaml
-    from ..reports.output_file import output_file
 
     given: Mapping[str, Sequence[str]] = {
         name: choices.pop(name.replace("-", "_")) for name in (*_CHANGES, "node-groups", "profile")
@@ -137,16 +113,8 @@ def _change_sets(choices: dict[str, Any], save: str | None) -> list[ChangeSet]:
     own = changes_of(given)
     if own is not None:
         found.append(own)
-    if save is not None:
-        if own is None:
-            raise click.UsageError("--save writes what the other options change; there is no such option")
-        with output_file(save) as file:
-            file.write(as_yaml(own.document()))
+    elif save is not None:
+        raise click.UsageError("--save writes what the other options change; there is no such option")
     if not found:
         raise click.UsageError("what is needed is a change, such as --cordon NODE, or --scenario FILE")
     return found
-
-
-def _tell_round(name: str) -> None:
-    if is_verbose():
-        news(f"the round after {name}" if name else "the round before changes")

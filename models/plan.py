@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer
 
-from .plan_model import PlanModel
+from .plan_model import DocumentModel, PlanModel
 from .plan_objects import PlanObjects
 from .search_point import SearchPoint
 
@@ -150,7 +150,7 @@ class Limits(PlanModel):
     never_evict: tuple[str, ...] = ()
 
 
-class Plan(PlanModel):
+class Plan(DocumentModel):
     """The answer to one round: see the contract for the meaning of each list.
 
     `objects` has what carrying the plan out takes beside the steps; plans of earlier releases have none.
@@ -173,16 +173,8 @@ class Plan(PlanModel):
     limits: Limits | None = None
     stats: Stats
     objects: PlanObjects | None = None
-    notes: tuple[str, ...] = ()
 
-    @model_serializer(mode="wrap")
-    def _limits_only_where_set(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        document: dict[str, Any] = write(self)
-        if self.limits is None:
-            del document["limits"]
-        if not self.notes:
-            document.pop("notes", None)
-        return document
+    omitted_if_empty = ("limits",)
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""
@@ -246,7 +238,7 @@ class WithoutEvictions(PlanModel):
     pods: tuple[ReliantPod, ...]
 
 
-class Comparison(PlanModel):
+class Comparison(DocumentModel):
     """The document of `kubestow compare`.
 
     `without_evictions` is left out of the document where it was not asked for.
@@ -259,13 +251,7 @@ class Comparison(PlanModel):
     pods: tuple[ComparedPod, ...]
     without_evictions: WithoutEvictions | None = None
 
-    @model_serializer(mode="wrap")
-    def _only_what_was_asked_for(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        document: dict[str, Any] = write(self)
-        if self.without_evictions is None:
-            document.pop("withoutEvictions", None)
-            document.pop("without_evictions", None)
-        return document
+    omitted_if_empty = ("without_evictions",)
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]
@@ -290,7 +276,7 @@ class ChangedPod(PlanModel):
     change: PodChange
 
 
-class Upgrade(PlanModel):
+class Upgrade(DocumentModel):
     """The document of `kubestow compare --against`: greedy's plans before and after an upgrade."""
 
     kube_version: str

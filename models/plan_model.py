@@ -1,12 +1,61 @@
-"""The base of everything in a plan."""
+"""Base classes of the documents that kubestow writes, and their format version."""
 
 from __future__ import annotations
 
-from pydantic import BaseModel, ConfigDict
+from collections.abc import Mapping
+from typing import Annotated, Any, ClassVar, Final
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, SerializerFunctionWrapHandler, model_serializer
 from pydantic.alias_generators import to_camel
+
+from .errors import InputError
+
+FORMAT_VERSION: Final = 1
+"""Increases when a field is removed or changes its meaning, not when one is added."""
+
+
+def supported_version(version: object) -> int:
+    """Return a document's format version, or raise ValueError if this release cannot read it."""
+    if version != FORMAT_VERSION or isinstance(version, bool):
+        raise ValueError(
+            f"this release reads format version {FORMAT_VERSION}, not {version!r}; upgrade kubestow"
+        )
+    return FORMAT_VERSION
+
+
+def check_version(file: str, document: object) -> None:
+    """Raise InputError if a stored document has a format version that this release cannot read."""
+    try:
+        if isinstance(document, Mapping):
+            supported_version(document.get("formatVersion", 1))
+    except ValueError as error:
+        raise InputError(file, "", "formatVersion", str(error)) from None
+
+
+def versioned(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the format version to a document that has no model."""
+    return {"formatVersion": FORMAT_VERSION, **document}
 
 
 class PlanModel(BaseModel):
-    """Base of everything in a plan: frozen, camelCase outside, snake_case inside."""
+    """Part of a document: frozen, camelCase in JSON, snake_case in Python."""
 
     model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True, extra="ignore")
+
+
+class DocumentModel(PlanModel):
+    """A whole document. One that was stored without a version is version 1."""
+
+    omitted_if_empty: ClassVar[tuple[str, ...]] = ()
+
+    format_version: Annotated[int, BeforeValidator(supported_version)] = FORMAT_VERSION
+    notes: tuple[str, ...] = ()
+
+    @model_serializer(mode="wrap")
+    def _omit_empty(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        document: dict[str, Any] = write(self)
+        for name in ("notes", *self.omitted_if_empty):
+            if not getattr(self, name):
+                document.pop(name, None)
+                document.pop(to_camel(name), None)
+        return document

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
+from ..models.plan_model import FORMAT_VERSION, versioned
 from .document import as_yaml
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ _HEADING: Final = """\
 
 def suite_text(document: Mapping[str, Any]) -> str:
     """Return a suite as the text of its file."""
-    return as_yaml(document)
+    return as_yaml(versioned(document))
 
 
 def known_text(known: Mapping[str, KnownInstance]) -> str:
@@ -30,7 +31,7 @@ def known_text(known: Mapping[str, KnownInstance]) -> str:
 
     Rounds are sorted and a tier is one line, so that a change of one value is a change of one line.
     """
-    lines = [_HEADING + ("instances:" if known else "instances: {}")]
+    lines = [f"{_HEADING}formatVersion: {FORMAT_VERSION}", "instances:" if known else "instances: {}"]
     for name in sorted(known):
         item = known[name]
         lines += [f"  {_quoted(name)}:", f"    input: {item.input}", f"    rules: {_quoted(item.rules)}"]

@@ -3,10 +3,14 @@
 import signal
 import socket
 import threading
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
+from support.paths import ROOT
 from support.sweeps import sweep_all
+
+import kubestow
 
 # A slow machine is no failure, and a failing example must be the same on every machine and every run; seeds
 # beyond these are for the longer runs of a developer: pytest --hypothesis-profile=explore.
@@ -26,6 +30,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    installed = Path(kubestow.__file__).parent
+    if not installed.samefile(ROOT):
+        raise pytest.UsageError(
+            f"kubestow is imported from {installed}, not {ROOT}; run `make install` and use .venv"
+        )
     sweep_all(wanted=config.getoption("--sweep"))
 
 

@@ -7,6 +7,7 @@ from typing import Any, Final, TypeVar
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND
 from ...models.kubernetes.base import parse_duration
+from ...models.plan_model import supported_version
 
 T = TypeVar("T")
 
@@ -47,6 +48,8 @@ class Section:
             raise self.fault("", "must be a map")
         self._raw: dict[Any, Any] = raw
         self._read: set[str] = set()
+        if not path and "formatVersion" in self._raw:
+            self.given("formatVersion", supported_version, 1)
 
     def fault(self, field: str, message: str) -> InputError:
         """Return an error in a field."""

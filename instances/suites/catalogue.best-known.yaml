@@ -1,5 +1,6 @@
 # The best that is known of each round: written by `kubestow regress`, compared by `kubestow regress check`.
 # A bound holds given the values of the tiers above it; `by` is the version that first reached or proved it.
+formatVersion: 1
 instances:
   "budget-hits-the-wrong-pod":
     input: sha256:0ee88db1c9fc2a522d23661dbabb194a08ea84c722543cfe799133368204ac85

@@ -12,7 +12,7 @@ from typing import Any, Literal
 from pydantic import Field
 
 from ..plan import Limits
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 
 class Verdict(PlanModel):
@@ -96,7 +96,7 @@ class TracedGroup(PlanModel):
     victims: list[str]
 
 
-class Trace(PlanModel):
+class Trace(DocumentModel):
     """`kubestow trace`: one pass over the waiting pods; groups and gated pods where there are pod groups."""
 
     version: int
@@ -149,7 +149,7 @@ class ExplainedNode(PlanModel):
     terminating: list[str] | None = None
 
 
-class Explanation(PlanModel):
+class Explanation(DocumentModel):
     """`kubestow explain`: why a pod goes where it goes, or nowhere.
 
     `causes` are what stands behind the message: each has a `kind`, the `nodes` that it is about, `text`, and
@@ -168,10 +168,9 @@ class Explanation(PlanModel):
     placement: str | None = None
     causes: list[dict[str, Any]]
     nodes: list[ExplainedNode]
-    notes: list[str] | None = None
 
 
-class HintVerdict(PlanModel):
+class HintVerdict(DocumentModel):
     """`kubestow hints`: a line for each case."""
 
     id: str
@@ -199,7 +198,7 @@ class QueueStep(PlanModel):
     counts: dict[str, tuple[int, int, int]]
 
 
-class QueueReplay(PlanModel):
+class QueueReplay(DocumentModel):
     """A script of `kubestow queue` with the queue's state in each step, beside the script's own fields."""
 
     trace: list[QueueStep]
@@ -253,7 +252,7 @@ class SimulatedRun(PlanModel):
     notes: list[str]
 
 
-class SimulationSummary(PlanModel):
+class SimulationSummary(DocumentModel):
     """`kubestow simulate`: the sums of each scheduler's run."""
 
     scenario: str
@@ -328,7 +327,7 @@ class WhyTier(PlanModel):
     certain: int | None = None
 
 
-class WhyAnswer(PlanModel):
+class WhyAnswer(DocumentModel):
     """`kubestow explain --why`: which fields there are depends on `answer` (docs/why.md)."""
 
     instance: str
@@ -355,10 +354,9 @@ class WhyAnswer(PlanModel):
     all_cores: bool | None = None
     rounds_asked: int | None = None
     limits: Limits | None = None
-    notes: list[str] | None = None
 
 
-class Checked(PlanModel):
+class Checked(DocumentModel):
     """`kubestow check`: each claim of a document, and whether all that were checked hold."""
 
     instance: str

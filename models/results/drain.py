@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from ..moves import Batch, MoveStep
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 Verdict = Literal["possible", "impossible", "undecided"]
 """`possible` with steps that were replayed, `impossible` with a proof, `undecided` with neither."""
@@ -139,7 +139,7 @@ class DrainStats(PlanModel):
     interrupted: bool = False
 
 
-class Drain(PlanModel):
+class Drain(DocumentModel):
     """How nodes are emptied.
 
     Attributes

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from ..plan import Eviction, Limits, Stats, Unschedulable
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 
 class FitNode(PlanModel):
@@ -32,7 +32,7 @@ class Fitting(PlanModel):
     next: Unschedulable | None
 
 
-class Fit(PlanModel):
+class Fit(DocumentModel):
     """How many copies fit.
 
     `tried` copies were in the queue; `enough` says that it was asked for no more than these, and all fit.

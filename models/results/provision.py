@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..plan import Plan, Sense
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 
 class BoughtNodes(PlanModel):
@@ -48,7 +48,7 @@ class Heuristic(PlanModel):
     purchase: Purchase
 
 
-class Provision(PlanModel):
+class Provision(DocumentModel):
     """Which nodes to buy.
 
     `saved` is how much less the purchase costs than the cheapest heuristic that places as many pods; null

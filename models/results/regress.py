@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, Literal
 
 from ..plan import Sense
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 Verdict = Literal["contradiction", "worse", "incomplete", "better", "tighter", "equal"]
 """What a scheduler's vector is beside the best known one.
@@ -93,7 +93,7 @@ class Timing(PlanModel):
         return not self.slower and not any(item.error for item in self.instances)
 
 
-class Regression(PlanModel):
+class Regression(DocumentModel):
     """A suite beside the best that is known of it."""
 
     suite: str

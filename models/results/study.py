@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ..plan import Sense
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 ERROR: Final = "ERROR"
 """The status of an instance that could not be read or solved."""
@@ -64,7 +64,7 @@ class StudiedInstance(PlanModel):
         )
 
 
-class Study(PlanModel):
+class Study(DocumentModel):
     """All instances, in the order in which they were given; fewer where the study was interrupted."""
 
     instances: tuple[StudiedInstance, ...]

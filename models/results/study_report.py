@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ..plan import Sense
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 
 class GreedyShare(PlanModel):
@@ -161,7 +161,7 @@ class FailedRun(PlanModel):
     error: str
 
 
-class StudyReport(PlanModel):
+class StudyReport(DocumentModel):
     """All statistics of a study's folder.
 
     Attributes

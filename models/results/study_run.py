@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel
 
 
-class StudySession(PlanModel):
+class StudySession(DocumentModel):
     """What became of a study's runs.
 
     Attributes

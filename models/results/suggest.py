@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..plan import Limits
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
 """A best plan places it as it is; there is something that helps; nothing in the menu does; time was out."""
@@ -61,7 +61,7 @@ class Suggestions(PlanModel):
     rounds: int
 
 
-class SuggestDocument(PlanModel):
+class SuggestDocument(DocumentModel):
     """All answers.
 
     `status` is that of the best plan of the round as it is, `others_may_wait` what was allowed.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..plan import Plan, Sense
-from ..plan_model import PlanModel
+from ..plan_model import DocumentModel, PlanModel
 
 Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues", "lost", "removed"]
 """What changes mean for a pod: it starts; it waits, or is to be placed again in vain; it is on another node;
@@ -79,7 +79,7 @@ class WhatIfScenario(PlanModel):
     greedy_pods: tuple[WhatIfPod, ...]
 
 
-class WhatIf(PlanModel):
+class WhatIf(DocumentModel):
     """A round, and what becomes of it; `interrupted` where Ctrl-C came before all scenarios were solved."""
 
     instance: str

@@ -10,6 +10,7 @@ from ...instances.parsing.documents import the_document
 from ...instances.parsing.files import read_file
 from ...models.errors import InputError
 from ...models.plan import Plan
+from ...models.plan_model import check_version
 from ...models.validation.creation.names import label_name, subdomain
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
     """
     file, content = read_file(path, _WANTED)
     document = the_document(file, content, _WANTED)
+    check_version(file, document)
     if not isinstance(document, dict):
         raise InputError(file, "", "", f"is not {_WANTED}")
     if "before" in document and "after" in document:

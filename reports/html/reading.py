@@ -10,6 +10,7 @@ from pydantic.alias_generators import to_camel
 
 from ...models.errors import InputError
 from ...models.plan import Comparison, Plan, Upgrade
+from ...models.plan_model import check_version
 from ...models.results.study import Study
 
 if TYPE_CHECKING:
@@ -164,6 +165,7 @@ def read_document(name: str, found: Any) -> Document:
     InputError
         When it is no such document.
     """
+    check_version(name, found)
     if isinstance(found, dict) and "answer" in found:
         raise InputError(name, "", "", OF_A_POD)
     kinds = [field for field in _KINDS if isinstance(found, dict) and field in found]

@@ -10,12 +10,11 @@ from click.testing import CliRunner
 from support.builders import cluster, manifest, node, pod
 
 import kubestow
+from kubestow import load
 from kubestow.cli import main
-from kubestow.commands import drain as command
+from kubestow.commands import inputs
 from kubestow.commands.live import wants_live
 from kubestow.commands.plugin import PLUGIN
-from kubestow.instances import catalogue
-from kubestow.instances.manifests import load_snapshot
 from kubestow.planners.disruption.moves.emptying import Emptying
 from kubestow.planners.disruption.moves.in_name_order import InNameOrder
 
@@ -160,9 +159,9 @@ def test_as_a_plugin_words_are_nodes_of_the_cluster(words, instances, nodes, mon
 
     def read(given, choices):
         asked.append((given, choices["live"] or wants_live(given, choices)))
-        return [(load_snapshot([catalogue.locate(ORDER)]), 0.0)]
+        return [(load(ORDER), 0.0)]
 
-    monkeypatch.setattr(command, "snapshots", read)
+    monkeypatch.setattr(inputs, "clusters", read)
     result = CliRunner().invoke(main, ["drain", *words, "-o", "json"], prog_name=PLUGIN)
     assert asked == [(instances, not instances)]
     assert json.loads(result.stdout)["nodes"] == nodes

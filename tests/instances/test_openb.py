@@ -1,13 +1,11 @@
 """The openb trace as a snapshot: two CSV files of our own in its shape, and the real one where it is."""
 
-import os
 from collections import Counter
-from pathlib import Path
 
 import numpy as np
 import pytest
 from click.testing import CliRunner
-from support.paths import DATA, ROOT
+from support.paths import DATA, EXTERNAL_DATA
 
 from kubestow.cli import main
 from kubestow.encoders.build import build_problem
@@ -20,7 +18,7 @@ from kubestow.solver.api import SolveOptions, solve, solve_greedy
 
 FOLDER = DATA / "openb"
 NODES, PODS = FOLDER / "nodes.csv", FOLDER / "pods.csv"
-TRACE = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "openb"
+TRACE = EXTERNAL_DATA / "openb"
 
 
 def load(**options):

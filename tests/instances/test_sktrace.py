@@ -2,10 +2,9 @@
 
 import os
 import sys
-from pathlib import Path
 
 import pytest
-from support.paths import ROOT
+from support.paths import EXTERNAL_DATA
 from support.simulating import Run
 from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 
@@ -15,7 +14,7 @@ from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs.scenario import SECOND, Delete, Put
 from kubestow.models.kubernetes.annotations import RUNS_FOR
 
-PUBLISHED = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "simkube"
+PUBLISHED = EXTERNAL_DATA / "simkube"
 
 
 @pytest.fixture

@@ -1,12 +1,10 @@
 """Rounds of a trace of SimKube: what there is at one time, and the whole of it."""
 
 import hashlib
-import os
 import tracemalloc
-from pathlib import Path
 
 import pytest
-from support.paths import ROOT
+from support.paths import EXTERNAL_DATA
 from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 
 from kubestow.instances.scenarios.cluster import ClusterSource
@@ -15,7 +13,7 @@ from kubestow.models.errors import InputError
 from kubestow.models.inputs.scenario import SECOND
 from kubestow.models.kubernetes.features import FeatureGates
 
-PUBLISHED = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data")) / "simkube"
+PUBLISHED = EXTERNAL_DATA / "simkube"
 NODE = {
     "apiVersion": "v1",
     "kind": "Node",

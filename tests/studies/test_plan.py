@@ -1,11 +1,8 @@
 """What a study file says, and the runs that come of it."""
 
-import os
-from pathlib import Path
-
 import orjson
 import pytest
-from support.paths import ROOT
+from support.paths import EXTERNAL_DATA
 from support.traces import DEPLOYMENT, START, event, openb_tables, pod, written
 
 from kubestow.models.errors import InputError
@@ -495,7 +492,7 @@ def test_a_failure_has_what_is_known_of_the_run(place):
     assert (row.run, row.instance, row.status, row.error) == (run.id, "rounds/a.yaml", "ERROR", "killed")
 
 
-DATA = Path(os.environ.get("KUBESTOW_DATA", ROOT.parent / "shared" / "data"))
+DATA = EXTERNAL_DATA
 PUBLISHED = {
     "SimKube": (
         "simkube/bare-pods.sktrace",

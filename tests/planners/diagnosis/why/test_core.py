@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from support.builders import budget, cluster, composite, group, node, pod
 from support.devices import claim, device_class, gpu, model, request, slice_on, user
-from support.paths import ROOT
+from support.paths import EXTERNAL_DATA
 from support.storage import WAIT, bound
 from support.storage import claim as volume_claim
 from support.sweeps import few_or_all
@@ -21,7 +21,7 @@ from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
 
-CASES = ROOT.parent / "shared" / "cases"
+CASES = EXTERNAL_DATA / "cases"
 P = pod("p").req(cpu="2").priority(10)
 BIG, SMALL = node("big", cpu="8"), node("small", cpu="1")
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")

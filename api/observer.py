@@ -1,0 +1,44 @@
+"""Progress reporting for callers that follow more than the search."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from ..models.progress import ProgressListener, unwatched
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..solver.options import Progress, ProgressCallback
+
+
+@dataclass(frozen=True)
+class Observer:
+    """A `progress` callback that also receives phases (`watch`) and status lines (`announce`).
+
+    `waited` is the time spent loading the input, which counts towards the reported wall time.
+    """
+
+    search: ProgressCallback
+    watch: ProgressListener
+    announce: Callable[[str], None]
+    waited: float
+
+    def __call__(self, progress: Progress) -> None:
+        """Report a tier's incumbent and bound."""
+        self.search(progress)
+
+
+def observer(progress: ProgressCallback | None) -> Observer:
+    """Return `progress` if it is an observer, or else one that reports nothing."""
+    return (
+        progress
+        if isinstance(progress, Observer)
+        else Observer(lambda _: None, unwatched, lambda _: None, 0.0)
+    )
+
+
+def hooks(progress: ProgressCallback | None) -> dict[str, Any]:
+    """Return the `watch` and `waited` arguments of a planner."""
+    return {"watch": observer(progress).watch, "waited": observer(progress).waited}

@@ -1,0 +1,114 @@
+"""Run a scenario on a virtual clock."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal
+
+from ..instances import catalogue, scenarios
+from ..instances.missing_kinds import OWNERS, missing_kinds, missing_owners
+from ..instances.scenarios.loader import load_scenario
+from ..models.errors import KubestowError
+from ..models.inputs.scenario import Put, Scenario
+from ..models.kubernetes.features import FeatureGates
+from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
+from ..reports.document import as_json
+from ..reports.output_file import OutputFile, output_file
+from ..reports.simulation import SimulationProgress
+from ..simulation import prometheus
+from ..simulation.engine import Simulation
+from ..simulation.greedy import GreedyScheduler
+from ..simulation.summary import document_of
+from .arguments import one_of, text
+from .clusters import release
+from .notes import noted_dict
+from .results import Simulated
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..models.snapshot import Snapshot
+
+
+def simulate(
+    scenario: str | Path | Scenario,
+    *,
+    scheduler: Literal["greedy", "optimal", "both"] = "greedy",
+    kube_version: str = DEFAULT_KUBE_VERSION,
+    feature_gates: str = "",
+    log: str | Path | None = None,
+    metrics: str | Path | None = None,
+    show_progress: bool = False,
+) -> Simulated:
+    """Run a cluster through time (docs/simulate.md).
+
+    Parameters
+    ----------
+    scenario : str, Path or Scenario
+        A file or the name of a bundled scenario, loaded with `kube_version` and `feature_gates`.
+    log, metrics : str or Path, optional
+        Files to write: all events as JSON lines, and Prometheus metrics.
+    show_progress : bool
+        Write progress to stderr.
+    """
+    one_of("scheduler", scheduler, ("greedy", "optimal", "both"))
+    if log and metrics and Path(log).resolve() == Path(metrics).resolve():
+        raise KubestowError("log and metrics must be different files")
+    if not isinstance(scenario, Scenario):
+        scenario = read_scenario(str(scenario), kube_version, feature_gates)
+    chosen = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
+    with ExitStack() as stack:
+        events, samples = (
+            None if path is None else stack.enter_context(output_file(str(path))) for path in (log, metrics)
+        )
+        runs = {name: _run(scenario, name, events, len(chosen) > 1, show_progress) for name in chosen}
+        if samples is not None:
+            samples.write(prometheus.prometheus(runs))
+    return Simulated(noted_dict(document_of(scenario, runs), scenario.snapshot.notes))
+
+
+def read_scenario(
+    name: str, kube_version: str, feature_gates: str, live: Callable[[FeatureGates], Snapshot] | None = None
+) -> Scenario:
+    """Load a scenario with all notes in its snapshot. `live` supplies a cluster in place of its own."""
+    text("feature_gates", feature_gates)
+    loaded = load_scenario(scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), live)
+    snapshot = replace(loaded.snapshot, kube_version=release(kube_version))
+    notes = _notes_of(replace(loaded, snapshot=snapshot))
+    return replace(loaded, snapshot=replace(snapshot, notes=tuple(notes)))
+
+
+def _notes_of(scenario: Scenario) -> list[str]:
+    """Return the notes about a scenario's cluster; objects that events add later are not missing."""
+    snapshot = scenario.snapshot
+    puts = (event.action for event in scenario.events if isinstance(event.action, Put))
+    coming = {item.kind for put in puts for item in put.objects}
+    without = {*coming, *OWNERS, "Workload"}  # without one a group of v1alpha1 is refused all the same
+    if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
+        without |= {"PodGroup", "CompositePodGroup"}  # they may be made on the way
+    missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
+    return [*snapshot.notes, *missing]
+
+
+def _run(
+    scenario: Scenario, name: str, log: OutputFile | None, several: bool, show_progress: bool
+) -> Simulation:
+    if name == "greedy":
+        run = Simulation(scenario, GreedyScheduler)
+    else:
+        from ..planners.comparison.simulate import OptimalScheduler
+
+        run = Simulation(scenario, OptimalScheduler)
+    if log is not None:
+        first = {"scheduler": name} if several else {}
+        run.record.sink = lambda entry: log.write(as_json({**first, **entry}, compact=True))
+    if not show_progress:
+        run.run()
+        return run
+    progress = SimulationProgress(sys.stderr, name, scenario.duration / 1e9)
+    run.run(progress)
+    progress.close()
+    return run

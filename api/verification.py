@@ -1,0 +1,52 @@
+"""Check the claims of an earlier result against its input."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+from ..instances.parsing.files import read_file
+from ..models.errors import InputError, KubestowError
+from ..models.plan_model import check_version
+from ..planners.check.documents import check_document, instance_of
+from ..reports.document import read_document
+from .clusters import Instance, cluster_from
+from .notes import noted_dict
+from .results import Checked, Result
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def check(
+    result: Result | Mapping[str, Any] | str | Path, instance: Instance | None = None, *, name: str = "result"
+) -> Checked:
+    """Replay a result's steps and recompute its sums, independently of the model that produced it.
+
+    Parameters
+    ----------
+    result : result, mapping, str or Path
+        From `solve`, `compare`, `why`, `drain` or `rebalance`: the result, its document, or a file of it.
+    instance : Cluster, Snapshot, str or Path, optional
+        The result's input; by default the one that it names.
+    name : str
+        What error messages call a result that is not a file.
+    """
+    document = result.to_dict() if isinstance(result, Result) else result
+    if not isinstance(document, Mapping):
+        name, content = read_file(str(document), "one document")
+        document = read_document(name, content)
+    check_version(name, document)
+    instance = instance or instance_of(document)
+    if instance is None:
+        raise KubestowError(f"instance: is required, because {name} does not name one")
+    cluster = cluster_from(instance)
+    try:
+        findings = check_document(cluster.snapshot, document)
+    except InputError:
+        raise
+    except KubestowError as error:
+        raise InputError(name, "", "", str(error)) from None
+    holds = all(item.holds is not False for item in findings)
+    found = {"instance": cluster.name, "holds": holds, "claims": [item.document() for item in findings]}
+    return Checked(noted_dict(found, cluster.notes))

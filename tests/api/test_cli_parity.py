@@ -1,0 +1,127 @@
+"""Python and the command line return the same documents, with the same notes."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from support.paths import DATA
+
+import kubestow as ks
+from kubestow.api.search import TYPES, Search
+from kubestow.cli import main
+from kubestow.solver import api as solver
+
+FILE, POD, GROUPS = "cluster.yaml", "mill/giant-0", ["node-groups.yaml"]
+MISSPELT = """
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: typo}
+spec: {nodeSelecter: {disk: ssd}, containers: [{name: app, image: app}]}
+"""
+OPERATIONS = {
+    f"solve {FILE} --workers 1": lambda: ks.solve(FILE, workers=1),
+    f"solve {FILE} --scheduler greedy --show topology": lambda: ks.greedy(FILE, topology=True),
+    f"compare {FILE} --workers 1": lambda: ks.compare(FILE, workers=1),
+    f"compare {FILE} --against 1.34": lambda: ks.compare(FILE, against="1.34"),
+    f"trace {FILE}": lambda: ks.trace(FILE),
+    f"check why.json {FILE}": lambda: ks.check("why.json", FILE),
+    f"explain {FILE} {POD}": lambda: ks.explain(FILE, POD),
+    f"explain {FILE} {POD} --why --workers 1": lambda: ks.why(FILE, POD, workers=1),
+    f"fit {FILE} --pod typo --count 2 --workers 1": lambda: ks.fit(FILE, "typo", most=2, workers=1),
+    f"suggest {FILE} {POD} --alternatives 1 --node-groups {GROUPS[0]} --workers 1": lambda: ks.suggest(
+        FILE, POD, alternatives=1, node_groups=GROUPS, workers=1
+    ),
+    f"what-if {FILE} --scenario what-if.yaml --workers 1": lambda: ks.what_if(
+        FILE, "what-if.yaml", workers=1
+    ),
+    f"drain {FILE} n-1 --workers 1": lambda: ks.drain(FILE, ["n-1"], workers=1),
+    f"drain {FILE} -l !spare --rolling 1 --workers 1": lambda: ks.drain(
+        FILE, selector="!spare", rolling=1, workers=1
+    ),
+    f"rebalance {FILE} --goal pack --workers 1": lambda: ks.rebalance(FILE, "pack", workers=1),
+    f"provision {FILE} --node-groups {GROUPS[0]} --workers 1": lambda: ks.provision(FILE, GROUPS, workers=1),
+    f"provision {FILE} --node-groups {GROUPS[0]} --consolidate --workers 1": lambda: ks.consolidate(
+        FILE, GROUPS, workers=1
+    ),
+    "simulate minute.yaml": lambda: ks.simulate("minute.yaml"),
+    f"study {FILE} --workers 1": lambda: ks.Study([FILE], workers=1).run(),
+}
+
+
+@pytest.fixture(autouse=True)
+def _inputs(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(DATA / "compat" / "stored", tmp_path / "inputs"))
+    Path(FILE).write_text(Path(FILE).read_text() + MISSPELT)
+    Path("minute.yaml").write_text(json.dumps({"duration": "1m", "cluster": {"files": [FILE]}}))
+
+
+def run(line):
+    result = CliRunner().invoke(main, [*line.split(), "-o", "json"])
+    assert result.stdout, result.stderr
+    return json.loads(result.stdout), result.stderr
+
+
+def untimed(value):
+    if isinstance(value, dict):
+        return {k: untimed(v) for k, v in value.items() if k != "progress" and "seconds" not in k.lower()}
+    return [untimed(item) for item in value] if isinstance(value, list) else value
+
+
+@pytest.mark.parametrize("line", OPERATIONS)
+def test_to_dict_equals_json_output(line):
+    document, stderr = run(line)
+    result = OPERATIONS[line]()
+    assert untimed(result.to_dict()) == untimed(document)
+    assert document["formatVersion"] == 1
+    assert list(result.notes) == document["notes"]
+    assert stderr.count("nodeSelecter") == str(result.notes).count("nodeSelecter") == 1
+    assert "nodeSelecter" in str(result)
+    assert result.to_frame() is not None
+
+
+def test_a_study_folder_equals_its_report():
+    assert ks.Study.load("study-done").to_dict() == run("study-report study-done")[0]
+
+
+@pytest.mark.parametrize("command", ["solve", "compare", "what-if"])
+def test_solver_notes_follow_input_notes(command, monkeypatch):
+    note, build = "internal error: a phase failed", solver.build_plan
+    monkeypatch.setattr(
+        solver, "build_plan", lambda *a, **k: build(*a, **k).model_copy(update={"notes": (note,)})
+    )
+    line = next(line for line in OPERATIONS if line.startswith(command))
+    document, stderr = run(line)
+    assert document["notes"] == list(OPERATIONS[line]().notes) == [*ks.load(FILE).notes, note]
+    assert stderr.count(note) == 1
+
+
+def test_check_takes_a_result_or_its_document():
+    result = ks.solve(FILE, workers=1)
+    assert ks.check(result).holds
+    document = result.to_dict()
+    document["tiers"][0]["value"] += 1
+    assert not ks.check(document, ks.load(FILE)).holds
+
+
+@pytest.mark.parametrize(
+    "keyword, call",
+    [
+        ("time_limit", lambda: ks.solve(FILE, time_limit=0)),
+        ("prefer", lambda: ks.greedy(FILE, prefer="fast")),
+        ("rolling", lambda: ks.drain(FILE)),
+        ("selector", lambda: ks.drain(FILE, selector="a in")),
+        ("against", lambda: ks.compare(FILE, against="1.36")),
+        ("instance", lambda: ks.check({})),
+        ("result: formatVersion", lambda: ks.check({"formatVersion": 2})),
+    ],
+)
+def test_errors_name_the_keyword(keyword, call):
+    with pytest.raises(ks.KubestowError, match=f"^{keyword}: "):
+        call()
+
+
+def test_every_search_keyword_is_typed():
+    assert list(Search.__annotations__) == list(TYPES)
