@@ -47,7 +47,8 @@ def test_flags(name):
     recorded = {flag: old for old in SURFACE["commands"][name]["flags"] for flag in old["names"]}
     for flag, old in recorded.items():
         assert options[flag].is_flag != old["value"], flag
-        assert all(choice in options[flag].type.choices for choice in old.get("choices", ())), flag
+        for choice in old.get("choices", ()):  # Raises if the value is no longer accepted.
+            options[flag].process_value(command.context_class(command), choice)
     assert all(recorded[flag].get("required") for flag, option in options.items() if option.required)
 
 
@@ -61,6 +62,7 @@ def resolve(name):
     return found
 
 
+@pytest.mark.filterwarnings("ignore::pydantic.PydanticDeprecationWarning")
 def test_python_names_and_parameters():
     for name, old in SURFACE["python"].items():
         found = resolve(name)

@@ -86,6 +86,7 @@ def test_a_gang_is_a_copy(files):
 def test_the_document_has_every_field(files):
     document = json.loads(files("@gang", "-o", "json", "--evict", "--max-violations", "0").stdout)
     assert list(document) == [
+        "formatVersion",
         "instance", "template", "podsPerCopy", "waiting", "evict", "tried", "enough", "optimal", "greedy",
         "limits", "stats",
     ]  # fmt: skip
@@ -119,7 +120,7 @@ def test_a_template_comes_from_standard_input(files):
         pytest.param(
             "@pod", ("--evict", "--no-evictions"), "do not go together", id="evictions, and none of them"
         ),
-        pytest.param("-", ("-",), "takes one INSTANCE", id="two instances"),
+        pytest.param("web", ("-",), "takes one INSTANCE", id="two instances"),
     ],
 )
 def test_what_cannot_be_copied_is_told_in_a_line(template, options, words, files):

@@ -36,8 +36,8 @@ def test_hints_answers_a_line_for_each_line(tmp_path):
     result = run("hints", tmp_path / "a.jsonl", tmp_path / "b.jsonl.gz", "-o", "json")
     assert result.exit_code == 0
     assert [json.loads(line) for line in result.stdout.splitlines()] == [
-        {"id": "one", "events": ["NodeAdd"], "registered": True, "hint": "Queue"},
-        {"id": "two", "events": ["NodeAdd"], "registered": False, "hint": "QueueSkip"},
+        {"formatVersion": 1, "id": "one", "events": ["NodeAdd"], "registered": True, "hint": "Queue"},
+        {"formatVersion": 1, "id": "two", "events": ["NodeAdd"], "registered": False, "hint": "QueueSkip"},
     ]
 
 

@@ -86,6 +86,7 @@ def judged(suite, *options, code=0, command="check"):
 def test_a_suite_that_was_made_names_its_rounds_and_how_they_are_solved(made):
     document = yaml.safe_load((made / "rounds/suite.yaml").read_text())
     assert document == {
+        "formatVersion": 1,
         "kind": "Suite",
         "timeLimit": 60.0,
         "workers": 1,

@@ -34,7 +34,7 @@ def test_both_schedulers_side_by_side(tmp_path):
 
 
 def test_yaml_is_one_document():
-    assert invoke("-o", "yaml").stdout.startswith("---\nscenario: stockout-falls-back\n")
+    assert invoke("-o", "yaml").stdout.startswith("---\nformatVersion: 1\nscenario: stockout-falls-back\n")
 
 
 FULL = pytest.param("/dev/full", marks=pytest.mark.skipif(not Path("/dev/full").exists(), reason="not here"))

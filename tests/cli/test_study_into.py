@@ -109,6 +109,7 @@ def test_the_same_command_goes_on_and_has_nothing_left_to_do(place):
     answer = run(*words)
     assert answer.exit_code == 0, answer.output
     assert json.loads(answer.stdout) == {
+        "formatVersion": 1,
         "folder": str(place / "out"),
         "total": RUNS,
         "before": RUNS,
