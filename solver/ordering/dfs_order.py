@@ -1,17 +1,16 @@
-"""An order by depth-first search with memory over the order-sensitive part."""
+"""The search space of a round's order-sensitive steps."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from enum import Enum
 from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Mark
 from ..plans.apply import deallocate
+from .depth_first import DfsResult, Verdict, depth_first
 from .gangs import Gangs
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable
+    from collections.abc import Hashable, Iterable, Iterator
 
     from ...framework.state.moves import Move
     from ...framework.state.state import State
@@ -24,24 +23,8 @@ if TYPE_CHECKING:
 DEEPEST = 400
 
 
-class Verdict(Enum):
-    """How a search ended."""
-
-    FOUND = "found"
-    NONE_EXISTS = "none exists"
-    LIMIT_REACHED = "limit reached"
-
-
-@dataclass(frozen=True)
-class DfsResult:
-    """How a search ended, and the order where one was found."""
-
-    verdict: Verdict
-    moves: tuple[Move, ...] = ()
-
-
 class DfsOrder:
-    """Depth-first search with memory over the orders of one component.
+    """The orders of one component's bindings, evictions and deallocations.
 
     Parameters
     ----------
@@ -66,9 +49,6 @@ class DfsOrder:
         self._deadline = deadline
         self._state = base.copy()
         self._claims = set(claims)
-        self._complete = True
-        self._moves: list[Move] = []
-        self._seen: set[tuple[object, ...]] = set()
         # pods of a class on a node are alike, but where others look at devices, only with the same devices
         self._groups: dict[tuple[int, int, Hashable], list[int]] = {}
         for i in sorted(assignment.placed, key=context.rank.__getitem__, reverse=True):
@@ -91,90 +71,60 @@ class DfsOrder:
             if context.class_of[i].index not in component.classes:
                 self._outside.setdefault(node, []).append(i)
 
-    def run(self) -> DfsResult:
+    def run(self) -> DfsResult[Move]:
         """Find an order of the component's moves, or prove that none exists, or stop at the limit."""
         if sum(len(g) for g in self._groups.values()) + 2 * len(self._victims) > DEEPEST:
             return DfsResult(Verdict.LIMIT_REACHED)
-        if self._descend():
-            return DfsResult(Verdict.FOUND, tuple(self._moves))
-        return DfsResult(Verdict.NONE_EXISTS if self._complete else Verdict.LIMIT_REACHED)
+        return depth_first(self, self._state, self._limit, self._deadline)
 
-    def _descend(self) -> bool:
-        present = [v for v in self._victims if self._state.node_of[v] >= 0]
-        if not present and not any(self._groups.values()):
-            return True
-        key = (
+    def is_goal(self, state: State) -> bool:
+        """Whether every pod is bound and every victim has left."""
+        return not any(self._groups.values()) and not self._present(state)
+
+    def key(self, state: State) -> Hashable:
+        """Identify a state up to equivalent pods."""
+        return (
             tuple(len(g) for g in self._groups.values()),
-            tuple((v, bool(self._state.terminating[v])) for v in present),
-            self._state.bindings(),
+            tuple((v, bool(state.terminating[v])) for v in self._present(state)),
+            state.bindings(),
             frozenset(self._claims),
         )
-        if key in self._seen:
-            return False
-        self._seen.add(key)
-        if len(self._seen) > self._limit or self._deadline.expired:
-            self._complete = False
-            return False
-        return self._bind_one(present) or self._move_victim(present) or self._deallocate_one()
 
-    def _bind_one(self, present: list[int]) -> bool:
+    def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        """Try bindings first, then evictions, then deallocations."""
+        context, present = self._context, self._present(state)
         for (_, node, _), group in self._groups.items():
-            if not group or not self._context.fits(self._state, group[-1], node, self._assignment):
-                continue
-            pod = group.pop()
-            self._gangs.begin(pod)
-            move = Bind(pod, node)
-            self._context.apply(self._state, [move], self._assignment)
-            self._moves.append(move)
-            if all(self._has_preemptor(v) for v in present) and self._descend():
-                return True
-            self._moves.pop()
-            self._state.take_back(pod)
-            self._gangs.undo(pod)
-            group.append(pod)
-            if not self._complete:
-                return False
-        return False
+            if group and context.fits(state, group[-1], node, self._assignment):
+                pod = group.pop()
+                self._gangs.begin(pod)
+                context.apply(state, [Bind(pod, node)], self._assignment)
+                if all(self._has_preemptor(v) for v in present):
+                    yield [Bind(pod, node)], state
+                state.take_back(pod)
+                self._gangs.undo(pod)
+                group.append(pod)
+        for v in present:
+            if v not in self._idle and not state.terminating[v]:
+                state.mark(v)
+                yield [Mark(v)], state
+                state.unmark(v)
+            else:
+                after = state.copy()
+                steps: list[Move] = []
+                context.leave(after, steps, v, self._assignment)
+                yield steps, after
+        for claim in sorted(self._claims):
+            after = state.copy()
+            if steps := deallocate(context.cluster, after, [claim]):
+                self._claims.remove(claim)
+                yield steps, after
+                self._claims.add(claim)
+
+    def _present(self, state: State) -> list[int]:
+        return [v for v in self._victims if state.node_of[v] >= 0]
 
     def _has_preemptor(self, victim: int) -> bool:
         nodes = self._context.nodes_of_preemptors[victim]
         inside = (g[-1] for (_, at, _), g in self._groups.items() if at in nodes and g)
         outside = (p for n in nodes for p in self._outside.get(n, ()))
         return any(self._context.serves(p, victim) and not self._gangs.begun(p) for p in (*inside, *outside))
-
-    def _move_victim(self, present: list[int]) -> bool:
-        for v in present:
-            if v not in self._idle and not self._state.terminating[v]:
-                self._state.mark(v)
-                self._moves.append(Mark(v))
-                if self._descend():
-                    return True
-                self._moves.pop()
-                self._state.unmark(v)
-            else:
-                before, steps = self._state.copy(), len(self._moves)
-                self._context.leave(self._state, self._moves, v, self._assignment)
-                if self._descend():
-                    return True
-                del self._moves[steps:]
-                self._state = before
-            if not self._complete:
-                return False
-        return False
-
-    def _deallocate_one(self) -> bool:
-        for claim in sorted(self._claims) if self._complete else ():
-            before = self._state.copy()
-            done = deallocate(self._context.cluster, self._state, [claim])
-            if not done:
-                continue
-            self._claims.remove(claim)
-            self._moves += done
-            if self._descend():
-                return True
-            self._moves.pop()
-            self._claims.add(claim)
-            self._state = before
-            if not self._complete:
-                return False
-        return False

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ..model.component import EMPTY, Component
 from .context import OrderContext
-from .dfs_order import DfsOrder, DfsResult, Verdict
+from .depth_first import DfsResult, Verdict
+from .dfs_order import DfsOrder
 from .gangs import Gangs
 from .greedy_order import GreedyOrder
 
@@ -110,7 +111,7 @@ class Sequencer:
         base: State,
         limit: int,
         deadline: Deadline,
-    ) -> DfsResult:
+    ) -> DfsResult[Move]:
         """Append an order of a component to the moves before it, if one is found.
 
         A claim whose constraints depend on the devices of others may need some to stay allocated for a while:

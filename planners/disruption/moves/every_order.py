@@ -1,161 +1,83 @@
-"""All orders of a small drain: one that holds, or the proof that none does.
-
-A position is where every pod is and which nodes are closed; each is looked at once. Source: docs/model.md,
-"Moves".
-"""
+"""The search space of a small drain: every order of its steps, and every target node."""
 
 from __future__ import annotations
 
-from collections import Counter
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from itertools import product
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....framework.rules.eviction_budgets import charged
 from ....framework.state.moves import Bind, Cordon, Uncordon
-from ....solver.plans.apply import apply_moves
-from .batches import leave
-from .sequence import fits
+from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
+from .sequence import applied, evictions, fits
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
     from .task import Task
 
-#: Positions that are looked at before the search gives up.
+#: States expanded before the search gives up.
 EFFORT: Final = 3_000
 
 
-@dataclass(frozen=True)
-class Found:
-    """An order, or none: then `proven` says whether there is none."""
-
-    changes: tuple[Change, ...] | None
-    proven: bool
-
-
-@dataclass(frozen=True)
-class _Position:
-    """A moment of a drain.
+class _Position(NamedTuple):
+    """A point in a drain.
 
     Attributes
     ----------
-    state : State
-    todo, closed : frozenset of int
-        Nodes of the drain: to come, and being drained; the others have come back.
-    out : dict
-        Replacement that is not bound yet -> the pod that left, and the node it left.
-    steps : tuple
+    todo, cordoned : frozenset of int
+        Nodes still to drain, and nodes being drained.
+    pending : dict
+        Unbound replacement to the evicted pod and its former node.
     """
 
     state: State
     todo: frozenset[int]
-    closed: frozenset[int]
-    out: dict[int, tuple[int, int]]
-    steps: tuple[Change, ...]
-
-    def key(self) -> tuple[object, ...]:
-        places = self.state.node_of.tobytes()
-        return places, self.todo, self.closed, frozenset(self.out.items()), self.state.bindings()
+    cordoned: frozenset[int]
+    pending: dict[int, tuple[int, int]]
 
 
 class EveryOrder:
-    """The search through the orders of a drain."""
+    """The exhaustive search of a drain."""
 
     def __init__(self, task: Task, effort: int = EFFORT) -> None:
-        self._task = task
-        self._moving = task.moving
-        self._nodes = frozenset(task.nodes)
-        self._shut = task.shut
-        self._rolling = task.rolling
-        self._effort = effort
+        self._task, self._effort, self._shut = task, effort, task.shut
 
-    def run(self) -> Found:
-        """Search from where the input stands."""
-        closed = frozenset[int]() if self._rolling else self._nodes
-        first = tuple(Cordon(n) for n in sorted(closed - self._shut))
-        stack = [_Position(self._task.start(), self._nodes - closed, closed, {}, first)]
-        seen: set[tuple[object, ...]] = set()
-        while stack:
-            position = stack.pop()
-            if self._is_end(position):
-                return Found(position.steps, proven=False)
-            key = position.key()
-            if key in seen:
-                continue
-            if len(seen) == self._effort:
-                return Found(None, proven=False)
-            seen.add(key)
-            stack += reversed(list(self._next(position)))
-        return Found(None, proven=True)
+    def run(self) -> DfsResult[Change]:
+        """Search from the input state."""
+        nodes = frozenset(self._task.nodes)
+        cordoned = frozenset[int]() if self._task.rolling else nodes
+        found = depth_first(self, _Position(self._task.start(), nodes - cordoned, cordoned, {}), self._effort)
+        if found.verdict is not Verdict.FOUND:
+            return found
+        return DfsResult(found.verdict, (*map(Cordon, sorted(cordoned - self._shut)), *found.moves))
 
-    def _is_end(self, position: _Position) -> bool:
-        if position.out or position.todo:
+    def is_goal(self, at: _Position) -> bool:
+        """Whether every node is drained, and in a rolling drain uncordoned again."""
+        if at.pending or at.todo or (self._task.rolling and at.cordoned):
             return False
-        if self._rolling:
-            return not position.closed
-        return not any(self._task.movable_on(position.state, n) for n in position.closed)
+        return not any(self._task.movable_on(at.state, n) for n in at.cordoned)
 
-    def _next(self, position: _Position) -> Iterator[_Position]:
-        """Yield the positions one step on, the most promising first."""
-        yield from self._binds(position)
-        yield from self._returns(position)
-        yield from self._leaves(position)
-        yield from self._closes(position)
+    def key(self, at: _Position) -> Hashable:
+        """Identify a position."""
+        places = at.state.node_of.tobytes()
+        return places, at.todo, at.cordoned, frozenset(at.pending.items()), at.state.bindings()
 
-    def _returns(self, position: _Position) -> Iterator[_Position]:
-        if not self._rolling:
-            return
-        for node in sorted(position.closed):
-            if not self._task.movable_on(position.state, node):
-                yield _Position(
-                    position.state,
-                    position.todo,
-                    position.closed - {node},
-                    position.out,
-                    (*position.steps, Uncordon(node)),
-                )
-
-    def _binds(self, position: _Position) -> Iterator[_Position]:
-        moving, shut = self._moving, position.closed | (position.todo & self._shut)
-        for new in sorted(position.out):
-            for node in range(moving.cluster.n_nodes):
-                if node in shut or not fits(moving, position.state, new, node):
-                    continue
-                state = position.state.copy()
-                apply_moves(moving.cluster, state, [Bind(new, node)])
-                out = {i: where for i, where in position.out.items() if i != new}
-                yield self._with(position, state, out, [Bind(new, node)])
-
-    def _leaves(self, position: _Position) -> Iterator[_Position]:
-        cluster = self._moving.cluster
-        taken = Counter(b.key for old, _ in position.out.values() for b in charged(cluster, old))
-        for node in sorted(position.closed):
-            for pod in self._task.movable_on(position.state, node):
-                if all(taken[budget.key] < budget.allowed for budget in charged(cluster, pod)):
-                    state = position.state.copy()
-                    steps = leave(state, pod)
-                    out = {**position.out, self._moving.replaced_by(pod): (pod, node)}
-                    yield self._with(position, state, out, steps)
-
-    def _closes(self, position: _Position) -> Iterator[_Position]:
-        if self._rolling and len(position.closed) < self._rolling:
-            for node in sorted(position.todo):
-                step = () if node in self._shut else (Cordon(node),)
-                yield _Position(
-                    position.state,
-                    position.todo - {node},
-                    position.closed | {node},
-                    position.out,
-                    (*position.steps, *step),
-                )
-
-    def _with(
-        self,
-        position: _Position,
-        state: State,
-        out: dict[int, tuple[int, int]],
-        steps: Sequence[Change],
-    ) -> _Position:
-        return _Position(state, position.todo, position.closed, out, (*position.steps, *steps))
+    def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
+        """Try to bind, uncordon, evict and cordon, in that order."""
+        task, moving, unschedulable = self._task, self._task.moving, at.cordoned | (at.todo & self._shut)
+        for new, node in product(sorted(at.pending), range(moving.cluster.n_nodes)):
+            if node not in unschedulable and fits(moving, at.state, new, node):
+                rest = {i: origin for i, origin in at.pending.items() if i != new}
+                yield [Bind(new, node)], at._replace(state=applied(at.state, [Bind(new, node)]), pending=rest)
+        node_of = {pod: n for n in sorted(at.cordoned) for pod in task.movable_on(at.state, n)}
+        if task.rolling:
+            for node in sorted(at.cordoned.difference(node_of.values())):
+                yield [Uncordon(node)], at._replace(cordoned=at.cordoned - {node})
+        for pod, steps, after in evictions(at.state, node_of, (old for old, _ in at.pending.values())):
+            pending = {**at.pending, moving.replaced_by(pod): (pod, node_of[pod])}
+            yield steps, at._replace(state=after, pending=pending)
+        if task.rolling and len(at.cordoned) < task.rolling:
+            for node in sorted(at.todo):
+                cordon = [] if node in self._shut else [Cordon(node)]
+                yield cordon, at._replace(todo=at.todo - {node}, cordoned=at.cordoned | {node})

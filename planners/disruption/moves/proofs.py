@@ -16,6 +16,7 @@ import numpy as np
 from ....framework.rules.eviction_budgets import charged
 from ....framework.rules.groups import group_of
 from ....models.results.drain import Obstacle
+from ....solver.ordering.depth_first import Verdict
 from .every_order import EveryOrder
 from .obstacles import closed_budgets, lack_of_places, lack_of_room, unmovable
 
@@ -79,8 +80,10 @@ def searched_obstacles(task: Task, most_places: MostPlaces) -> tuple[Obstacle, .
 def tried_orders(task: Task) -> tuple[tuple[Change, ...] | None, tuple[Obstacle, ...]]:
     """Go through all orders of a small drain; return one that holds, or the obstacle that none does."""
     found = EveryOrder(task).run()
-    if found.changes is not None or not found.proven or _leavers_may_help(task):
-        return found.changes, ()
+    if found.verdict is Verdict.FOUND:
+        return found.moves, ()
+    if found.verdict is Verdict.LIMIT_REACHED or _leavers_may_help(task):
+        return None, ()
     pods = task.moving.cluster.pods
     return None, (
         Obstacle(

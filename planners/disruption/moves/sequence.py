@@ -9,25 +9,26 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.measures.group_rules import nodes_for_member
 from ....framework.rules.eviction_budgets import charged
-from ....framework.state.moves import Bind
+from ....framework.state.moves import Bind, Leave, Mark
+from ....solver.ordering.depth_first import Verdict, depth_first
 from ....solver.plans.apply import apply_moves
 from .batches import Batches, leave
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
-    from ....framework.state.moves import Change
+    from ....framework.state.moves import Change, Move
     from ....framework.state.state import State
     from .moving import Moving
 
 _EFFORT: Final = 2_000
 
-# Moves beyond which a search of all orders would only spend its effort; it also bounds the recursion.
+# Moves beyond which a search of all orders would only spend its effort.
 _MOST_SEARCHED: Final = 100
 
 
@@ -76,11 +77,14 @@ def sequence(moving: Moving, state: State, targets: Mapping[int, int], *, effort
         return Ordered(tuple(batches.changes), batches.state)
     if len(targets) > _MOST_SEARCHED:
         return Ordered(None, state)
-    search = _Search(moving, targets, effort)
-    found = search.run(state)
-    if found is None:
-        return Ordered(None, state, proven=search.left > 0)
-    return Ordered(tuple(found[0]), found[1])
+    found = depth_first(
+        _FixedTargets(moving, targets), _Position(state, frozenset(), frozenset(targets)), effort
+    )
+    if found.verdict is not Verdict.FOUND:
+        return Ordered(None, state, proven=found.verdict is Verdict.NONE_EXISTS)
+    return Ordered(
+        found.moves, applied(state, (m for m in found.moves if isinstance(m, Bind | Mark | Leave)))
+    )
 
 
 def fits(moving: Moving, state: State, pod: int, node: int) -> bool:
@@ -89,46 +93,49 @@ def fits(moving: Moving, state: State, pod: int, node: int) -> bool:
     return status.ok and bool(nodes_for_member(moving.cluster, state, pod)[node])
 
 
-class _Search:
-    """Depth first over all orders: bind before the next leaves; a position is seen once."""
+def applied(state: State, moves: Iterable[Move]) -> State:
+    """Return a copy of the state with some moves applied."""
+    after = state.copy()
+    apply_moves(state.cluster, after, moves)
+    return after
 
-    def __init__(self, moving: Moving, targets: Mapping[int, int], effort: int) -> None:
-        self.left = effort
-        self._moving = moving
-        self._targets = targets
-        self._seen: set[tuple[frozenset[int], frozenset[int]]] = set()
 
-    def run(self, start: State) -> tuple[list[Change], State] | None:
-        """Return an order and its end; None where there is none, or the effort is spent (`left` is 0)."""
-        return self._from(start, frozenset(), frozenset(), [])
+def evictions(
+    state: State, pods: Iterable[int], away: Iterable[int]
+) -> Iterator[tuple[int, Sequence[Change], State]]:
+    """Yield each eviction that the budgets allow while the pods `away` have no replacement yet."""
+    taken = Counter(budget.key for pod in away for budget in charged(state.cluster, pod))
+    for pod in pods:
+        if all(taken[budget.key] < budget.allowed for budget in charged(state.cluster, pod)):
+            after = state.copy()
+            yield pod, leave(after, pod), after
 
-    def _from(
-        self, state: State, out: frozenset[int], done: frozenset[int], steps: list[Change]
-    ) -> tuple[list[Change], State] | None:
-        if len(done) == len(self._targets):
-            return steps, state
-        if (out, done) in self._seen or not self.left:
-            return None
-        self._seen.add((out, done))
-        self.left -= 1
-        moving, cluster = self._moving, self._moving.cluster
-        for pod in self._targets:
-            if pod not in out:
-                continue
-            bind = Bind(moving.replaced_by(pod), self._targets[pod])
-            if fits(moving, state, bind.pod, bind.node):
-                after = state.copy()
-                apply_moves(cluster, after, [bind])
-                found = self._from(after, out - {pod}, done | {pod}, [*steps, bind])
-                if found is not None:
-                    return found
-        taken = Counter(budget.key for pod in out for budget in charged(cluster, pod))
-        for pod in self._targets:
-            if pod in out or pod in done:
-                continue
-            if all(taken[budget.key] < budget.allowed for budget in charged(cluster, pod)):
-                after = state.copy()
-                found = self._from(after, out | {pod}, done, [*steps, *leave(after, pod)])
-                if found is not None:
-                    return found
-        return None
+
+class _Position(NamedTuple):
+    """A state, the evicted pods without a replacement, and the pods still to evict."""
+
+    state: State
+    away: frozenset[int]
+    todo: frozenset[int]
+
+
+@dataclass(frozen=True)
+class _FixedTargets:
+    """The search space of moves to given nodes; bindings are tried before evictions."""
+
+    moving: Moving
+    targets: Mapping[int, int]
+
+    def is_goal(self, at: _Position) -> bool:
+        return not at.away and not at.todo
+
+    def key(self, at: _Position) -> Hashable:
+        return at.away, at.todo
+
+    def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
+        for pod, node in self.targets.items():
+            bind = Bind(self.moving.replaced_by(pod), node)
+            if pod in at.away and fits(self.moving, at.state, bind.pod, node):
+                yield [bind], _Position(applied(at.state, [bind]), at.away - {pod}, at.todo)
+        for pod, steps, after in evictions(at.state, (p for p in self.targets if p in at.todo), at.away):
+            yield steps, _Position(after, at.away | {pod}, at.todo - {pod})

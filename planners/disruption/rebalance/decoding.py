@@ -11,7 +11,7 @@ from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.model.component import Component
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.decoding import counted
-from ....solver.ordering.dfs_order import Verdict
+from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
 from .assignment import Relocations, overlaps, relocations
@@ -102,10 +102,10 @@ def _order(
             return order.moves, (), False
         if order.clean > len(partial):
             partial = order.moves[: order.clean]
-    verdict, moves = ExhaustiveOrder(problem, wanted, deadline).run()
-    if verdict is Verdict.FOUND:
-        return moves, (), False
-    return None, partial, verdict is Verdict.NONE_EXISTS
+    found = ExhaustiveOrder(problem, wanted, deadline).run()
+    if found.verdict is Verdict.FOUND:
+        return found.moves, (), False
+    return None, partial, found.verdict is Verdict.NONE_EXISTS
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:

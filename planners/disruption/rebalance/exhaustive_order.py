@@ -1,44 +1,43 @@
-"""An order of moves by depth-first search with memory, or the proof that none exists."""
+"""The search space of a rebalancing solution's moves."""
 
 from __future__ import annotations
 
 from collections import Counter
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.moves import leavers_of
 from ....framework.measures.group_rules import nodes_for_member
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.components import relations_of
-from ....solver.ordering.dfs_order import Verdict
+from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
 from ....solver.plans.apply import apply_moves, fits
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterator
+
     from ....encoders.problem import Problem, VictimClass
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....solver.deadline import Deadline
     from .assignment import Relocations
 
-#: Situations that are looked at, and pods that move or come, at most.
+#: Limits on expanded states, and on pods that move or are newly scheduled.
 LIMIT: Final = 20_000
 _DEEPEST: Final = 200
 
 
 class ExhaustiveOrder:
-    """Every order of the moves of one solution, by classes: who is alike is not tried twice.
+    """The orders of one solution's moves, up to equivalent pods.
 
-    A situation is how many of each class of running pods are marked and gone, and how many of each class came
-    to each node. Which budgets are charged follows from that as long as pods of a class charge the same.
+    A state counts marked, evicted and bound pods by class. That determines the remaining disruption budgets
+    only if all pods of a class charge the same budgets.
     """
 
     def __init__(self, problem: Problem, wanted: Relocations, deadline: Deadline) -> None:
         assert problem.mobility is not None
         self._problem, self._cluster, self._wanted = problem, problem.cluster, wanted
         self._deadline = deadline
-        self._state: State = problem.state.copy()
-        self._moves: list[Move] = []
-        self._complete = True
-        self._seen: set[tuple[object, ...]] = set()
         self._successors = successors = problem.mobility.successors
         class_of = {pod: v for v in problem.victims for pod in v.pods}
         self._leaving: dict[int, list[int]] = {}
@@ -50,7 +49,7 @@ class ExhaustiveOrder:
         self._waiting = {c.index: [i for i in reversed(c.pods) if i not in never] for c in problem.classes}
         self._away: dict[int, list[int]] = {c.index: [] for c in problem.classes}
         self._places = Counter(wanted.counts)
-        self._room = list(problem.mobility.allowed)
+        self._allowed = list(problem.mobility.allowed)
         self._origin = {successors[v]: v for v in wanted.leaving}
         self._victim_of = class_of
         relations = relations_of(problem)
@@ -60,52 +59,34 @@ class ExhaustiveOrder:
             for victims in leavers_of(problem).values()
         )
 
-    def run(self) -> tuple[Verdict, tuple[Move, ...]]:
+    def run(self) -> DfsResult[Move]:
         """Find an order, or prove that none exists, or stop at the limit."""
         problem = self._problem
         size = len(self._wanted.leaving) + sum(self._wanted.counts.values())
         if size > _DEEPEST:
-            return Verdict.LIMIT_REACHED, ()
-        if self._descend():
-            return Verdict.FOUND, tuple(self._moves)
-        # with other devices than the allocator's choice there might be one
-        whole = self._complete and self._alike and problem.devices is None
-        return (Verdict.NONE_EXISTS if whole else Verdict.LIMIT_REACHED), ()
+            return DfsResult(Verdict.LIMIT_REACHED)
+        found = depth_first(self, problem.state.copy(), LIMIT, self._deadline)
+        # an order may exist with devices other than the allocator's choice
+        complete = self._alike and problem.devices is None
+        return found if complete or found.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
 
-    def _descend(self) -> bool:
-        if not any(self._leaving.values()) and not any(self._marked.values()) and not self._places:
-            return True
-        key = (
-            tuple(len(pods) for pods in self._leaving.values()),
-            tuple(len(pods) for pods in self._marked.values()),
-            tuple(sorted(self._places.items())),
-            self._state.bindings(),
-        )
-        if key in self._seen:
-            return False
-        self._seen.add(key)
-        if len(self._seen) > LIMIT or self._deadline.expired:
-            self._complete = False
-            return False
-        return self._bind_one() or self._leave_one() or self._mark_one()
+    def is_goal(self, state: State) -> bool:
+        """Whether every pod has moved."""
+        return not any(any(todo.values()) for todo in (self._leaving, self._marked, self._places))
 
-    def _bind_one(self) -> bool:
-        for index, node in sorted(self._places):
-            pod = self._candidate(index, node)
-            if pod is None or not self._passes(pod, node):
-                continue
-            self._move(Bind(pod, node), index)
-            if self._descend():
-                return True
-            self._unbind(pod, node, index)
-            if not self._complete:
-                return False
-        return False
+    def key(self, state: State) -> Hashable:
+        """Identify a state up to equivalent pods."""
+        pods = (*self._leaving.values(), *self._marked.values())
+        return tuple(map(len, pods)), tuple(self._places.values()), state.bindings()
 
-    def _passes(self, pod: int, node: int) -> bool:
+    def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        """Try bindings first, then evictions, then marking a pod as terminating."""
+        return chain(self._binds(state), self._evictions(state), self._marks(state))
+
+    def _passes(self, state: State, pod: int, node: int) -> bool:
         """Whether a pod passes every filter, and its group takes it back."""
-        return fits(self._cluster, self._state, pod, node) and (
-            pod not in self._origin or bool(nodes_for_member(self._cluster, self._state, pod)[node])
+        return fits(self._cluster, state, pod, node) and (
+            pod not in self._origin or bool(nodes_for_member(self._cluster, state, pod)[node])
         )
 
     def _candidate(self, index: int, node: int) -> int | None:
@@ -125,79 +106,53 @@ class ExhaustiveOrder:
         waiting = self._waiting[index]
         return waiting[-1] if waiting and left > due + len(away) else None
 
-    def _move(self, move: Bind, index: int) -> None:
-        apply_moves(self._cluster, self._state, [move])
-        self._moves.append(move)
-        self._places[index, move.node] -= 1
-        self._places += Counter()
-        if move.pod in self._origin:
-            self._away[index].remove(move.pod)
-            self._charge(self._origin[move.pod], 1)
-        else:
-            self._waiting[index].remove(move.pod)
-
-    def _unbind(self, pod: int, node: int, index: int) -> None:
-        self._state.take_back(pod)
-        self._moves.pop()
-        self._places[index, node] += 1
-        if pod in self._origin:
-            self._away[index].append(pod)
-            self._charge(self._origin[pod], -1)
-        else:
-            self._waiting[index].append(pod)
-
-    def _charge(self, victim: int, change: int) -> None:
-        for b in self._victim_of[victim].charges:
-            self._room[b] += change
-
-    def _leave_one(self) -> bool:
-        """Let a pod leave that is marked, or mark it first."""
-        for source in (self._marked, self._leaving):
-            for v, pods in source.items():
-                if not pods or not (source is self._marked or self._may_leave(self._problem.victims[v])):
-                    continue
-                before, steps, pod = self._state.copy(), len(self._moves), pods.pop()
-                if source is self._leaving:
-                    self._mark(pod)
-                self._state.remove(pod)
-                self._moves.append(Leave(pod))
-                made = self._successors[pod]
-                self._away[self._class_of[v]].append(made)
-                if self._descend():
-                    return True
-                self._away[self._class_of[v]].remove(made)
-                if source is self._leaving:
-                    self._charge(pod, 1)
-                del self._moves[steps:]
-                self._state = before
-                pods.append(pod)
-                if not self._complete:
-                    return False
-        return False
-
-    def _mark_one(self) -> bool:
-        """Mark a pod that others need while it holds what it has, so that spread no longer counts it."""
-        for v, pods in self._leaving.items():
-            if not pods or v not in self._related or not self._may_leave(self._problem.victims[v]):
+    def _binds(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        for index, node in sorted(+self._places):
+            pod = self._candidate(index, node)
+            if pod is None or not self._passes(state, pod, node):
                 continue
-            pod = pods.pop()
-            self._mark(pod)
-            self._marked[v].append(pod)
-            if self._descend():
-                return True
-            self._marked[v].pop()
-            self._moves.pop()
-            self._charge(pod, 1)
-            self._state.unmark(pod)
-            pods.append(pod)
-            if not self._complete:
-                return False
-        return False
+            origin = self._origin.get(pod)
+            queue = (self._waiting if origin is None else self._away)[index]
+            apply_moves(self._cluster, state, [Bind(pod, node)])
+            self._places[index, node] -= 1
+            queue.remove(pod)
+            self._charge(origin, 1)
+            yield [Bind(pod, node)], state
+            self._charge(origin, -1)
+            queue.append(pod)
+            self._places[index, node] += 1
+            state.take_back(pod)
 
-    def _mark(self, pod: int) -> None:
-        self._state.mark(pod)
-        self._moves.append(Mark(pod))
-        self._charge(pod, -1)
+    def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        for source, marked in ((self._marked, True), (self._leaving, False)):
+            for v, pods in source.items():
+                if not pods or not (marked or self._may_leave(self._problem.victims[v])):
+                    continue
+                after, pod, away = state.copy(), pods.pop(), self._away[self._class_of[v]]
+                steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
+                apply_moves(self._cluster, after, steps)
+                self._charge(None if marked else pod, -1)
+                away.append(self._successors[pod])
+                yield steps, after
+                away.remove(self._successors[pod])
+                self._charge(None if marked else pod, 1)
+                pods.append(pod)
+
+    def _marks(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        """A terminating pod still satisfies affinity, but spread constraints no longer count it."""
+        for v, pods in self._leaving.items():
+            if pods and v in self._related and self._may_leave(self._problem.victims[v]):
+                self._marked[v].append(pod := pods.pop())
+                state.mark(pod)
+                self._charge(pod, -1)
+                yield [Mark(pod)], state
+                self._charge(pod, 1)
+                state.unmark(pod)
+                pods.append(self._marked[v].pop())
+
+    def _charge(self, victim: int | None, change: int) -> None:
+        for b in () if victim is None else self._victim_of[victim].charges:
+            self._allowed[b] += change
 
     def _may_leave(self, victim: VictimClass) -> bool:
-        return all(self._room[b] > 0 for b in victim.charges)
+        return all(self._allowed[b] > 0 for b in victim.charges)

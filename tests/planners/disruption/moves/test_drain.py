@@ -20,6 +20,7 @@ from kubestow.planners.disruption.moves.drained import check_drained, faults_of_
 from kubestow.planners.disruption.moves.every_order import EveryOrder
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.ordering.depth_first import Verdict
 from kubestow.solver.plans.replay import ReplayFailure
 
 SEARCH = SolveOptions(workers=1)
@@ -275,10 +276,8 @@ def test_devices_are_allocated_anew(where, verdict):
 def test_a_search_that_gives_up_decides_nothing():
     row = ROWS["two that have to change places cannot"]
     task = task_of(cluster(*row.objects), row.nodes.split(), DrainOptions(), unwatched)
-    assert EveryOrder(task).run().proven
-    found = EveryOrder(task, effort=1).run()
-    assert found.changes is None
-    assert not found.proven
+    assert EveryOrder(task).run().verdict is Verdict.NONE_EXISTS
+    assert EveryOrder(task, effort=1).run().verdict is Verdict.LIMIT_REACHED
 
 
 # -- the check of a drain ------------------------------------------------------------

@@ -1,0 +1,70 @@
+"""Memoised depth-first search for a valid order of steps, shared by rounds, drains and rebalancing."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+
+from ..deadline import NEVER, Deadline
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterator, Sequence
+
+S = TypeVar("S")
+Step_co = TypeVar("Step_co", covariant=True)
+
+
+class Verdict(Enum):
+    """How a search ended."""
+
+    FOUND = "found"
+    NONE_EXISTS = "none exists"
+    LIMIT_REACHED = "limit reached"
+
+
+@dataclass(frozen=True)
+class DfsResult(Generic[Step_co]):
+    """The verdict, and the order if one was found."""
+
+    verdict: Verdict
+    moves: tuple[Step_co, ...] = ()
+
+
+class SearchSpace(Protocol[S, Step_co]):
+    """The states and legal steps of one ordering problem."""
+
+    def is_goal(self, state: S, /) -> bool:
+        """Whether every step is done."""
+
+    def key(self, state: S, /) -> Hashable:
+        """Identify a state; of states with equal keys only the first is expanded."""
+
+    def successors(self, state: S, /) -> Iterator[tuple[Sequence[Step_co], S]]:
+        """Yield steps with the state that they lead to, most promising first.
+
+        The generator resumes only after that state has failed, so it may mutate, yield and undo.
+        """
+
+
+def depth_first(
+    space: SearchSpace[S, Step_co], start: S, limit: int, deadline: Deadline = NEVER
+) -> DfsResult[Step_co]:
+    """Find steps from the start to a goal, expanding at most `limit` states."""
+    seen: set[Hashable] = set()
+    path: list[Sequence[Step_co]] = []
+    stack: list[Iterator[tuple[Sequence[Step_co], S]]] = [iter([((), start)])]
+    while stack:
+        if (successor := next(stack[-1], None)) is None:
+            stack.pop()
+            continue
+        steps, state = successor
+        path[len(stack) - 1 :] = [steps]
+        if space.is_goal(state):
+            return DfsResult(Verdict.FOUND, tuple(step for steps in path for step in steps))
+        if (key := space.key(state)) not in seen:
+            if len(seen) >= limit or deadline.expired:
+                return DfsResult(Verdict.LIMIT_REACHED)
+            seen.add(key)
+            stack.append(space.successors(state))
+    return DfsResult(Verdict.NONE_EXISTS)

@@ -1,0 +1,25 @@
+"""The shared order search, on small graphs."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.ordering.depth_first import DfsResult, Verdict, depth_first
+
+EDGES = {"a": "bd", "b": "ca", "c": "b", "d": "ce", "e": ""}
+
+
+@pytest.mark.parametrize(
+    "goal, limit, deadline, expected",
+    [
+        pytest.param("a", 0, NEVER, DfsResult(Verdict.FOUND), id="the start is the goal"),
+        pytest.param("e", 4, NEVER, DfsResult(Verdict.FOUND, ("d", "e")), id="dead ends leave no steps"),
+        pytest.param("z", 5, NEVER, DfsResult(Verdict.NONE_EXISTS), id="each state is expanded once"),
+        pytest.param("z", 4, NEVER, DfsResult(Verdict.LIMIT_REACHED), id="a state limit proves nothing"),
+        pytest.param("z", 5, Deadline(0), DfsResult(Verdict.LIMIT_REACHED), id="nor does a deadline"),
+    ],
+)
+def test_verdicts(goal, limit, deadline, expected):
+    space = SimpleNamespace(is_goal=goal.__eq__, key=str, successors=lambda at: (([n], n) for n in EDGES[at]))
+    assert depth_first(space, "a", limit, deadline) == expected
