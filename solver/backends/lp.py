@@ -1,45 +1,162 @@
-"""Calls of linear solvers that may fail: a relaxation that fails gives no bound, and the search goes on."""
+"""Running the LP solvers. An LP that fails or is infeasible gives no solution and proves nothing.
+
+MathOpt is imported on first use, because most rounds need no LP.
+"""
 
 from __future__ import annotations
 
+import math
+from contextlib import suppress
 from datetime import timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import numpy as np
+
+from ...encoders.linear import HIGHEST, LOWEST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Mapping
 
+    from numpy.typing import ArrayLike, NDArray
     from ortools.math_opt.python import mathopt
+    from ortools.util.python.solve_interrupter import SolveInterrupter
+
+    from ..model.sparse_rows import Ints, Rows
+
+    Floats = NDArray[np.float64]
+    Entries = tuple[ArrayLike, ArrayLike]
+    """Row indices and a column's coefficients in them; either may be a scalar."""
+
+# Non-zeros above which the first-order method (PDLP) is faster than the simplex method (GLOP).
+LARGE = 1_000_000
 
 
-def attempted(solve: Callable[[], mathopt.SolveResult]) -> mathopt.SolveResult | None:
-    """Return the result of a call of MathOpt; None where the solver breaks down.
+class LpSolution(NamedTuple):
+    """An optimal solution: primal values by variable and dual values by row."""
 
-    GLOP ends with ABNORMAL on some degenerate programs, which MathOpt 9.15 reports as an internal error; in
-    turning that into an exception its Python binding fails once more, so that no type of exception is sure.
-    """
-    try:
-        return solve()
-    except Exception:
+    objective: float
+    values: Floats
+    duals: Floats
+
+
+class LinearProgram:
+    """An LP that changes between solves; each solve starts from the previous basis."""
+
+    def __init__(self, *, maximize: bool = False) -> None:
+        from ortools.math_opt.python import mathopt
+
+        self._model = mathopt.Model()
+        self._model.objective.is_maximize = self.maximize = maximize
+        self.rows: list[mathopt.LinearConstraint] = []
+        self.variables: list[mathopt.Variable] = []
+        self._solver: mathopt.IncrementalSolver | None = None
+
+    def add_rows(self, lower: ArrayLike = -math.inf, upper: ArrayLike = math.inf) -> Ints:
+        """Add an empty row for each pair of bounds and return the indices."""
+        first = len(self.rows)
+        for low, high in np.broadcast(lower, upper):
+            self.rows.append(self._model.add_linear_constraint(lb=float(low), ub=float(high)))
+        return np.arange(first, len(self.rows))
+
+    def add_variable(self, cost: float, *entries: Entries, lower: float = 0, upper: float = math.inf) -> int:
+        """Add a variable and return its index."""
+        variable = self._model.add_variable(lb=float(lower), ub=float(upper))
+        self._model.objective.set_linear_coefficient(variable, float(cost))
+        for entry in entries:
+            rows, coefficients = np.broadcast_arrays(*entry)
+            nonzero = coefficients != 0
+            for row, coefficient in zip(rows[nonzero].tolist(), coefficients[nonzero].tolist(), strict=True):
+                self.rows[row].set_coefficient(variable, float(coefficient))
+        self.variables.append(variable)
+        return len(self.variables) - 1
+
+    def set_cost(self, variable: int, cost: float) -> None:
+        """Change a variable's objective coefficient."""
+        self._model.objective.set_linear_coefficient(self.variables[variable], cost)
+
+    def optimize(self, seconds: float) -> LpSolution | None:
+        """Return the optimum, or None if there is none or it was not found in time."""
+        from ortools.math_opt.python import mathopt
+
+        limit = mathopt.SolveParameters(time_limit=timedelta(seconds=min(max(seconds, 0.01), 1e9)))
+        for _ in range(2):
+            try:
+                self._solver = self._solver or mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
+                result = self._solver.solve(params=limit)
+            except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails on a degenerate basis
+                self._solver = None
+                continue
+            if result.termination.reason != mathopt.TerminationReason.OPTIMAL:
+                break
+            values = _dense(result.variable_values(), len(self.variables))
+            return LpSolution(result.objective_value(), values, _dense(result.dual_values(), len(self.rows)))
         return None
 
 
-class Glop:
-    """GLOP on a model that changes: each solution begins at the basis of the last one."""
+class LinearSolution(NamedTuple):
+    """The solver's last iterate, which may be neither optimal nor feasible; see `bounds.safe_bounds`."""
 
-    def __init__(self, model: mathopt.Model) -> None:
-        from ortools.math_opt.python import mathopt
+    duals: Floats | None = None
+    values: Floats | None = None
 
-        self._mathopt, self._model = mathopt, model
-        self._solver = mathopt.IncrementalSolver(model, mathopt.SolverType.GLOP)
 
-    def solve(self, seconds: float) -> mathopt.SolveResult | None:
-        """Return the optimum; None where that fails or takes too long."""
-        mathopt = self._mathopt
-        limit = mathopt.SolveParameters(time_limit=timedelta(seconds=max(seconds, 0.01)))
-        result = attempted(lambda: self._solver.solve(params=limit))
-        if result is None:  # where GLOP breaks down on its last basis, it may not from the beginning
-            self._solver = mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
-            result = attempted(lambda: self._solver.solve(params=limit))
-        if result is None or result.termination.reason != mathopt.TerminationReason.OPTIMAL:
-            return None
-        return result
+def solve_rows(
+    rows: Rows,
+    cost: Ints,
+    seconds: float,
+    interrupter: SolveInterrupter | None = None,
+    *,
+    simplex: bool = False,
+) -> LinearSolution:
+    """Minimise a cost over rows without enforcement literals; `simplex` uses GLOP at any size."""
+    from ortools.math_opt.python import mathopt
+
+    kind = mathopt.SolverType.GLOP if simplex or len(rows.terms.column) <= LARGE else mathopt.SolverType.PDLP
+    limit = mathopt.SolveParameters(time_limit=timedelta(seconds=min(max(seconds, 0.01), 1e9)), threads=1)
+    model, solutions = _model(rows, cost), []
+    with suppress(Exception):  # as in `LinearProgram.optimize`
+        solutions = mathopt.solve(model, kind, params=limit, interrupter=interrupter).solutions
+    if not solutions:
+        return LinearSolution()
+    dual, primal = solutions[0].dual_solution, solutions[0].primal_solution
+    return LinearSolution(
+        None if dual is None else _dense(dual.dual_values, len(rows.floor)),
+        None if primal is None else _dense(primal.variable_values, len(rows.low)),
+    )
+
+
+def limits(bounds: Ints) -> Floats:
+    """Convert row bounds to floats; a missing bound becomes infinite."""
+    found = bounds.astype(float)
+    found[bounds == LOWEST] = -np.inf
+    found[bounds == HIGHEST] = np.inf
+    return found
+
+
+def _dense(sparse: Mapping[Any, float], size: int) -> Floats:
+    dense = np.zeros(size)
+    dense[[item.id for item in sparse]] = list(sparse.values())
+    return dense
+
+
+def _model(rows: Rows, cost: Ints) -> mathopt.Model:
+    """Build the model from whole arrays, which is much faster than one call per term."""
+    from ortools.math_opt import model_pb2
+    from ortools.math_opt.python import mathopt
+
+    proto = model_pb2.ModelProto()
+    proto.variables.ids.extend(range(len(rows.low)))
+    proto.variables.lower_bounds.extend(rows.low.astype(float).tolist())
+    proto.variables.upper_bounds.extend(rows.high.astype(float).tolist())
+    proto.variables.integers.extend([False] * len(rows.low))
+    columns = np.flatnonzero(cost)
+    proto.objective.linear_coefficients.ids.extend(columns.tolist())
+    proto.objective.linear_coefficients.values.extend(cost[columns].astype(float).tolist())
+    proto.linear_constraints.ids.extend(range(len(rows.floor)))
+    proto.linear_constraints.lower_bounds.extend(limits(rows.floor).tolist())
+    proto.linear_constraints.upper_bounds.extend(limits(rows.ceiling).tolist())
+    matrix = proto.linear_constraint_matrix
+    matrix.row_ids.extend(rows.terms.row.tolist())
+    matrix.column_ids.extend(rows.terms.column.tolist())
+    matrix.coefficients.extend(rows.terms.value.astype(float).tolist())
+    return mathopt.Model.from_model_proto(proto)

@@ -16,25 +16,20 @@ linear programming.
 from __future__ import annotations
 
 import math
-from datetime import timedelta
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
-from ..backends.lp import attempted
+from ..backends.lp import solve_rows
 from ..model.sparse_rows import Rows, Sparse
-from .safe_bounds import least, limits, reduced_costs, sum_below, usable
+from .safe_bounds import least, reduced_costs, sum_below, usable
 
 if TYPE_CHECKING:
-    from ortools.math_opt.python import mathopt
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
     from ..model.sparse_rows import Ints
     from .safe_bounds import Floats
-
-# Pairs of a row and a variable beyond which the first-order method is the faster one.
-LARGE = 1_000_000
 
 
 def relaxed(
@@ -50,81 +45,13 @@ def relaxed(
         Time for the solver.
     """
     plain = linear(rows)
-    found = solved(plain, cost, seconds, interrupter)
-    return None if found is None else safe_bound(plain, cost, found.duals)
-
-
-class LinearSolution(NamedTuple):
-    """What a solver has for rows without literals: duals for `safe_bound`, and values to start from only."""
-
-    duals: Floats
-    values: Floats | None
-
-
-def solved(
-    plain: Rows, cost: Ints, seconds: float, interrupter: SolveInterrupter | None = None
-) -> LinearSolution | None:
-    """Minimise a cost over rows without literals; None where the solver gives no duals."""
-    from ortools.math_opt.python import mathopt
-
-    large = len(plain.terms.column) > LARGE
-    kind = mathopt.SolverType.PDLP if large else mathopt.SolverType.GLOP
-    limit = mathopt.SolveParameters(time_limit=timedelta(seconds=max(seconds, 0.01)), threads=1)
-    model = _model(plain, cost)
-    result = attempted(lambda: mathopt.solve(model, kind, params=limit, interrupter=interrupter))
-    for solution in () if result is None else result.solutions:
-        if solution.dual_solution is not None:
-            found = solution.dual_solution.dual_values
-            duals = np.zeros(len(plain.floor))
-            duals[[row.id for row in found]] = list(found.values())
-            return LinearSolution(duals, _values(solution, len(plain.low)))
-    return None
+    found = solve_rows(plain, cost, seconds, interrupter)
+    return None if found.duals is None else safe_bound(plain, cost, found.duals)
 
 
 def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
     """Return values of all variables that solve the relaxation, as a solver has them: to start from only."""
-    from ortools.math_opt.python import mathopt
-
-    limit = mathopt.SolveParameters(time_limit=timedelta(seconds=max(seconds, 0.01)), threads=1)
-    model = _model(linear(rows), cost)
-    result = attempted(lambda: mathopt.solve(model, mathopt.SolverType.GLOP, params=limit))
-    for solution in () if result is None else result.solutions:
-        if (values := _values(solution, len(rows.low))) is not None:
-            return values
-    return None
-
-
-def _values(solution: mathopt.Solution, variables: int) -> Floats | None:
-    """Return the values of all variables, where the solution has any."""
-    if solution.primal_solution is None:
-        return None
-    found = solution.primal_solution.variable_values
-    values = np.zeros(variables)
-    values[[variable.id for variable in found]] = list(found.values())
-    return values
-
-
-def _model(rows: Rows, cost: Ints) -> mathopt.Model:
-    """Write rows without literals for MathOpt, as whole arrays instead of one call for each term."""
-    from ortools.math_opt import model_pb2
-    from ortools.math_opt.python import mathopt
-
-    proto = model_pb2.ModelProto()
-    proto.variables.ids.extend(range(len(rows.low)))
-    proto.variables.lower_bounds.extend(rows.low.astype(float).tolist())
-    proto.variables.upper_bounds.extend(rows.high.astype(float).tolist())
-    proto.variables.integers.extend([False] * len(rows.low))
-    columns = np.flatnonzero(cost)
-    proto.objective.linear_coefficients.ids.extend(columns.tolist())
-    proto.objective.linear_coefficients.values.extend(cost[columns].astype(float).tolist())
-    proto.linear_constraints.ids.extend(range(len(rows.floor)))
-    proto.linear_constraints.lower_bounds.extend(limits(rows.floor).tolist())
-    proto.linear_constraints.upper_bounds.extend(limits(rows.ceiling).tolist())
-    matrix = proto.linear_constraint_matrix
-    matrix.row_ids.extend(rows.terms.row.tolist())
-    matrix.column_ids.extend(rows.terms.column.tolist())
-    matrix.coefficients.extend(rows.terms.value.astype(float).tolist())
-    return mathopt.Model.from_model_proto(proto)
+    return solve_rows(linear(rows), cost, seconds, simplex=True).values
 
 
 def linear(rows: Rows) -> Rows:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...encoders.linear import HIGHEST, LOWEST
+from ..backends.lp import limits
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -22,14 +22,6 @@ if TYPE_CHECKING:
 
 # Twice the relative error of one rounding: the errors of computing an error are in it.
 EPSILON = 2.0**-52
-
-
-def limits(bounds: Ints) -> Floats:
-    """Limits of rows as floats, where those that are none are infinite."""
-    found = bounds.astype(float)
-    found[bounds == LOWEST] = -np.inf
-    found[bounds == HIGHEST] = np.inf
-    return found
 
 
 def usable(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:

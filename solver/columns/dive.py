@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from .master import NOTHING
+from ..colgen.master import TOLERANCE, MasterSolution
 from .pricing import Column
 
 if TYPE_CHECKING:
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .generation import Columns
-    from .master import MasterSolution
     from .params import ColumnParams
 
 Filled = tuple[int, Column]
@@ -90,15 +89,15 @@ class Dives:
             start = self._columns.tighten(until, self._params.dive_rounds)
             found = stays + dive(self._columns, start, until, self._params.dive_rounds)
             value = self._value(found)
-            idle = 0 if value > self._best + NOTHING else idle + 1
-            if value >= self._best - NOTHING:
+            idle = 0 if value > self._best + TOLERANCE else idle + 1
+            if value >= self._best - TOLERANCE:
                 self._keep(found)
 
     def _drawn(self, free: int) -> list[Filled]:
         """Draw so many nodes that are emptied, one half of them by what they lose; return the others."""
         order = self._random.sample(self.filled, len(self.filled))
-        losses = [self._columns.loss(kind, column, self._duals) for kind, column in order]
-        chance = [self._random.random() ** (1 / max(loss, NOTHING)) for loss in losses]
+        losses = [self._columns.reduced_cost(kind, column, self._duals) for kind, column in order]
+        chance = [self._random.random() ** (1 / max(loss, TOLERANCE)) for loss in losses]
         first = sorted(range(len(order)), key=chance.__getitem__, reverse=True)[: free // 2]
         freed = {*first, *range(free - len(first))}
         return [one for k, one in enumerate(order) if k not in freed]
@@ -112,7 +111,7 @@ class Dives:
         return left, nodes
 
     def _value(self, filled: Sequence[Filled]) -> float:
-        return sum(self._columns.worth(kind, column) for kind, column in filled)
+        return sum(self._columns.objective(kind, column) for kind, column in filled)
 
     def _keep(self, filled: list[Filled]) -> None:
         self.filled, self._best = filled, self._value(filled)
@@ -128,16 +127,16 @@ def _take(columns: Columns, found: MasterSolution) -> list[tuple[int, Column, in
     """Choose the columns to hold next, each with a number of nodes; none where the master takes nothing."""
     left, nodes = columns.left.copy(), list(columns.nodes)
     taken: list[tuple[int, Column, int]] = []
-    for q in np.flatnonzero(found.often > 1 - NOTHING).tolist():
+    for q in np.flatnonzero(found.multiplicity > 1 - TOLERANCE).tolist():
         kind, column = columns.known[q]
         some = column.pods > 0
-        number = int(min(found.often[q] + NOTHING, nodes[kind], *(left[some] // column.pods[some])))
+        number = int(min(found.multiplicity[q] + TOLERANCE, nodes[kind], *(left[some] // column.pods[some])))
         if number:
             taken.append((kind, column, number))
             left -= number * column.pods
             nodes[kind] -= number
-    if not taken and found.often.max(initial=0.0) > NOTHING:
-        kind, column = columns.known[int(found.often.argmax())]
+    if not taken and found.multiplicity.max(initial=0.0) > TOLERANCE:
+        kind, column = columns.known[int(found.multiplicity.argmax())]
         taken.append((kind, Column(np.minimum(column.pods, left), column.devices), 1))
     return taken
 
@@ -146,9 +145,9 @@ def _take_all(columns: Columns, found: MasterSolution) -> list[tuple[int, Column
     """Round up what the master takes, the most frequent columns first, as far as pods and nodes suffice."""
     left, nodes = columns.left.copy(), list(columns.nodes)
     taken: list[tuple[int, Column, int]] = []
-    for q in np.argsort(-found.often, kind="stable").tolist():
+    for q in np.argsort(-found.multiplicity, kind="stable").tolist():
         kind, column = columns.known[q]
-        for _ in range(min(ceil(found.often[q] - NOTHING), nodes[kind])):
+        for _ in range(min(ceil(found.multiplicity[q] - TOLERANCE), nodes[kind])):
             pods = np.minimum(column.pods, left)
             taken.append((kind, Column(pods, column.devices), 1))
             left -= pods

@@ -1,5 +1,6 @@
 """Column generation over node types, and the bound that each round of it proves.
 
+The master maximises the weight of the placed pods, with one row per pod class and one per node type.
 At any duals π >= 0 of the classes the Lagrangian
 
     Σ_c size_c·π_c + Σ_t nodes_t·max over columns x of t of Σ_c (weight_c − π_c)·x_c
@@ -20,8 +21,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..colgen.master import TOLERANCE, MasterSolution, RestrictedMaster, generate_columns
 from .device_patterns import useful
-from .master import Master
 from .pricing import Column, Pricing
 
 if TYPE_CHECKING:
@@ -32,16 +33,12 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern
-    from .master import MasterSolution
     from .params import ColumnParams
     from .round import TypeRound
     from .type_relaxation import Relaxed
 
 # Duals are multiples of 1 / SCALE.
 SCALE = 2**20
-
-# A column whose reduced worth is within this of zero does not help the master.
-TOLERANCE = 1e-6
 
 
 class Columns:
@@ -78,15 +75,12 @@ class Columns:
         self._pricing = self._models(chosen, new_solver)
         whole = all(len(few) == len(mine) for few, mine in zip(chosen, patterns, strict=True))
         self._exact = self._pricing if whole else self._models(patterns, new_solver)
-        self.left = round_.sizes.copy()
-        self.nodes = [len(kind.nodes) for kind in round_.types]
         self.known: list[tuple[int, Column]] = []
         self.bound: int | None = None
         self._seen: set[tuple[int, bytes]] = set()
         self._center, self._relaxed = relaxed.duals, relaxed.bound
         self._spare = bool(self._costs.any())
-        self._master = Master(self.left, self.nodes)
-        self._held: list[int] = []
+        self.leave(round_.sizes.copy(), [len(kind.nodes) for kind in round_.types])
         self._stopped = False
 
     def _models(
@@ -119,37 +113,41 @@ class Columns:
         MasterSolution or None
             None where the master fails.
         """
-        radius: Floats = self._params.box * self._weights.astype(float)
-        best, gap, proven = math.inf, self._params.pricing_gap, False
+        master, params = self._master, self._params
+        radius: Floats = params.box * self._weights.astype(float)
+        best, gap, proven = math.inf, params.pricing_gap, False
+        final: MasterSolution | None = None
+
+        def price(solution: MasterSolution) -> bool:
+            nonlocal radius, best, gap, proven, final
+            duals = np.maximum(solution.duals[self._class_rows], 0.0)
+            bound, columns = self._price(self._pricing, duals, pool, until, gap)
+            new = [(t, q) for t, found in enumerate(columns) for q in found if self._learn(t, q)]
+            improving = any(self.reduced_cost(t, q, solution) < -TOLERANCE for t, q in new)
+            if bound is not None and whole and self._exact is self._pricing:
+                self._record_bound(bound)
+            if bound is not None and bound < best:
+                best, self._center, proven = bound, duals, not gap
+            if whole and solution.box_slack <= params.settled * sum(self.nodes):
+                master.unbox()
+                free = self._solve(until.remaining)
+                if free is not None and free.objective >= self._relaxed - TOLERANCE:
+                    final = free  # more pricing cannot beat the relaxation's bound
+                    return False
+            retry_exactly = not improving and whole and gap
+            gap = 0.0 if retry_exactly else params.pricing_gap
+            if not improving and not retry_exactly:
+                if solution.box_slack <= TOLERANCE:
+                    return False
+                self._center, radius = duals, radius * params.box_growth
+            master.box(self._center, radius)
+            return not self._stopped
+
+        master.box(self._center, radius)
         with ThreadPoolExecutor(self._workers) as pool:
-            for _ in range(rounds):
-                if self._stopped or until.expired:
-                    break
-                self._master.box(self._center, radius)
-                found = self._solve(until.remaining)
-                if found is None:
-                    break
-                told, columns = self._price(self._pricing, found.classes, pool, until, gap)
-                helps = self._add(columns, found)
-                if told is not None:
-                    if whole and self._exact is self._pricing:
-                        self._tell(told)
-                    if told < best:
-                        best, self._center, proven = told, found.classes, not gap
-                if whole and found.boxed <= self._params.settled * sum(self.nodes):
-                    self._master.unbox()
-                    free = self._solve(until.remaining)
-                    if free is not None and free.value >= self._relaxed - TOLERANCE:
-                        return free  # pricing on could not lower the bound below that of the relaxation
-                if not helps and whole and gap:
-                    gap = 0.0  # none so near to the best column helps: does that one?
-                    continue
-                gap = self._params.pricing_gap
-                if not helps:
-                    if found.boxed <= TOLERANCE:
-                        break
-                    radius = radius * self._params.box_growth
-                    self._center = found.classes
+            generate_columns(master, price, until, rounds)
+            if final is not None:
+                return final
             if whole and not (proven and self._exact is self._pricing):
                 self._prove(pool, until)
         self._master.unbox()
@@ -184,18 +182,24 @@ class Columns:
             number = min(nodes, max(1, int((rest[pods > 0] // pods[pods > 0]).min())))
             rest, nodes = np.maximum(rest - number * pods, 0.0), nodes - number
 
-    def worth(self, t: int, column: Column) -> float:
-        """What a column is worth on a node of a type."""
+    def objective(self, t: int, column: Column) -> float:
+        """Return a column's objective coefficient on a node type."""
         return float(self._weights @ column.pods - self._costs[t])
 
-    def loss(self, t: int, column: Column, found: MasterSolution) -> float:
-        """How much less a column is worth, at some duals, than a node of its type."""
-        return float(found.types[t]) - self.worth(t, column) + float(found.classes @ column.pods)
+    def reduced_cost(self, t: int, column: Column, solution: MasterSolution) -> float:
+        """Return the objective lost per use of a column; negative if the column improves the master."""
+        duals = np.maximum(solution.duals, 0.0)
+        return float(
+            duals[self._type_rows[t]] - self.objective(t, column) + duals[self._class_rows] @ column.pods
+        )
 
     def leave(self, left: Ints, nodes: Sequence[int]) -> None:
         """Leave so many pods of each class and nodes of each type to the columns; the others are held."""
         self.left, self.nodes = left, list(nodes)
-        self._master, self._held = Master(left, nodes), []
+        self._master, self._held = RestrictedMaster(maximize=True), list[int]()
+        self._class_rows = self._master.add_rows(upper=left)
+        self._type_rows = self._master.add_rows(upper=nodes)
+        self._master.stabilize(self._class_rows)
         for q, (t, column) in enumerate(self.known):
             if nodes[t] and (column.pods <= left).all():
                 self._take_in(q)
@@ -207,17 +211,17 @@ class Columns:
 
     def _prove(self, pool: ThreadPoolExecutor, until: Deadline) -> None:
         """Bound the round by the best columns of all patterns, at the best duals known."""
-        told, columns = self._price(self._exact, self._center, pool, until, 0.0)
+        scaled, columns = self._price(self._exact, self._center, pool, until, 0.0)
         for t, mine in enumerate(columns):
             for column in mine:
                 self._learn(t, column)
-        if told is not None:
-            self._tell(told)
+        if scaled is not None:
+            self._record_bound(scaled)
 
-    def _tell(self, told: int) -> None:
+    def _record_bound(self, scaled: int) -> None:
         if self._spare:
             return  # it is about nodes as well
-        bound = told // SCALE
+        bound = scaled // SCALE
         self.bound = bound if self.bound is None else min(bound, self.bound)
 
     def _price(
@@ -235,21 +239,12 @@ class Columns:
             return None if bound is None else max(bound - int(costs[t]), 0), found
 
         answers = list(pool.map(price, range(len(self.nodes))))
-        told = [bound for bound, _ in answers]
+        scaled = [bound for bound, _ in answers]
         columns = [found for _, found in answers]
-        if self._stopped or any(bound is None for bound in told):
+        if self._stopped or any(bound is None for bound in scaled):
             return None, columns
         apart = sum(p * n for p, n in zip(prices.tolist(), self.left.tolist(), strict=True))
-        return apart + sum(b * n for b, n in zip(told, self.nodes, strict=True) if b), columns
-
-    def _add(self, columns: list[list[Column]], found: MasterSolution) -> bool:
-        """Give the master the columns that it does not have; return whether one of them helps."""
-        helps = False
-        for t, mine in enumerate(columns):
-            for column in mine:
-                if self._learn(t, column):
-                    helps |= self.loss(t, column, found) < -TOLERANCE
-        return helps
+        return apart + sum(b * n for b, n in zip(scaled, self.nodes, strict=True) if b), columns
 
     def _learn(self, t: int, column: Column) -> bool:
         """Give the master a column; return whether it is new."""
@@ -265,13 +260,15 @@ class Columns:
         """Give the master the q-th column."""
         t, column = self.known[q]
         self._held.append(q)
-        self._master.add(t, column.pods, self.worth(t, column))
+        self._master.add_column(
+            self.objective(t, column), (self._class_rows, column.pods), (self._type_rows[t], 1)
+        )
 
     def _solve(self, seconds: float) -> MasterSolution | None:
         """Solve the master; the columns that it does not have are never taken."""
         found = self._master.solve(seconds)
         if found is None:
             return None
-        often = np.zeros(len(self.known))
-        often[self._held] = found.often
-        return found._replace(often=often)
+        multiplicity = np.zeros(len(self.known))
+        multiplicity[self._held] = found.multiplicity
+        return found._replace(multiplicity=multiplicity)

@@ -17,12 +17,13 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import add_at_most
-from ..backends import cpsat
+from ..colgen.pricing import Pricer
 from .device_patterns import number_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..backends import cpsat
     from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern, Pattern
     from .round import LikeNodes, TypeRound
@@ -43,7 +44,7 @@ class Column(NamedTuple):
     devices: tuple[tuple[int, Pattern], ...]
 
 
-class Pricing:
+class Pricing(Pricer):
     """The model of one node of a type."""
 
     def __init__(
@@ -53,8 +54,8 @@ class Pricing:
         patterns: Sequence[DevicePattern],
         new_solver: cpsat.SolverFactory,
     ) -> None:
-        self._new_solver, self._patterns = new_solver, patterns
-        self._model = model = cp_model.CpModel()
+        super().__init__(model := cp_model.CpModel(), new_solver, maximize=True, tight_lp=True)
+        self._patterns = patterns
         self._most = most = np.minimum(round_.sizes, kind.limits)
         self.classes = np.flatnonzero(most > 0)
         self._pods = {c: model.new_int_var(0, int(most[c]), "") for c in self.classes.tolist()}
@@ -79,54 +80,15 @@ class Pricing:
         for units, number in kind.devices:
             mine = [v for p, v in zip(patterns, self._taken, strict=True) if p.units == units]
             model.add(cp_model.LinearExpr.sum(mine) <= number)
-        self._solver: cp_model.CpSolver | None = None
-
-    def stop(self) -> None:
-        """End a search that runs in another thread."""
-        if self._solver is not None:
-            self._solver.stop_search()
 
     def best(
         self, gains: Ints, left: Ints, seconds: float, gap: float = 0.0
     ) -> tuple[int | None, list[Column]]:
-        """Look for the column that is worth most.
-
-        Parameters
-        ----------
-        gains : ints, shape (classes,)
-            What a pod of each class is worth.
-        left : ints, shape (classes,)
-            How many pods of each class there are.
-        gap : float
-            How far the column may be from the best one, as a part of what that is worth.
-
-        Returns
-        -------
-        int or None
-            No column is worth more; None where nothing was found in time.
-        list of Column
-            The columns met on the way, the last one the best.
-        """
+        """Maximise the gain with at most `left` pods of each class; the result is as for `solve`."""
         for c, variable in self._pods.items():
             variable.proto.domain[1] = min(int(self._most[c]), int(left[c]) if gains[c] > 0 else 0)
-        worth = gains[self.classes].tolist()
-        self._model.maximize(cp_model.LinearExpr.weighted_sum(list(self._pods.values()), worth))
-        self._solver = solver = self._new_solver(seconds)
-        solver.parameters.num_workers = 1
-        solver.parameters.relative_gap_limit = gap
-        # patterns make its linear relaxation tight: cuts and branching on it prove most, probing costs more
-        solver.parameters.linearization_level = 2
-        solver.parameters.cp_model_probing_level = 0
-        found: list[Ints] = []
-        result = cpsat.solve(
-            solver,
-            self._model,
-            if_infeasible="no_solution",
-            on_solution=lambda best: found.append(cpsat.values(best)),
-        )
-        if not result.found:
-            return None, []
-        return result.bound, [self._read(values.tolist()) for values in (*found[:-1], cpsat.values(solver))]
+        bound, found = self.solve(gains[self.classes].tolist(), seconds, gap)
+        return bound, [self._read(values.tolist()) for values in found]
 
     def _read(self, values: list[int]) -> Column:
         pods = np.zeros(len(self._most), dtype=np.int64)

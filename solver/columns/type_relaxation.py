@@ -31,7 +31,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
-from ..bounds.lp_relaxation import safe_bound, solved
+from ..backends.lp import solve_rows
+from ..bounds.lp_relaxation import safe_bound
 from ..model.sparse_rows import Rows, Sparse
 from .device_patterns import number_of
 
@@ -126,8 +127,8 @@ class TypeRelaxation:
         floors = [(np.flatnonzero(counted & (priorities[pod] == p)), least) for p, least in held.items()]
         rows = self._stated(floors)
         cost = np.where(counted, -weights[pod], 0)
-        found = solved(rows, cost, seconds, interrupter)
-        if found is None or found.values is None:
+        found = solve_rows(rows, cost, seconds, interrupter)
+        if found.duals is None or found.values is None:
             return None
         duals = np.zeros(len(weights))
         for index, row in self._size_row.items():
@@ -159,8 +160,8 @@ class TypeRelaxation:
         rows.floor[list(self._size_row.values())] = sizes[list(self._size_row)]
         cost = np.zeros(part + 1, dtype=np.int64)
         cost[part] = nodes = int(numbers.sum())
-        found = solved(rows, cost, seconds, interrupter)
-        if found is None or found.values is None:
+        found = solve_rows(rows, cost, seconds, interrupter)
+        if found.duals is None or found.values is None:
             return None
         nodes_cost, takes = np.zeros(len(numbers)), np.zeros(len(sizes))
         for row, t in self._rooms:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ..colgen.master import MasterSolution, generate_columns
 from .choices import list_choices
 from .demand import demand_by_sides, demand_of, scarce_resources
 from .groups import Groups
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from .demand import Demand, Scarce
     from .groups import GroupColumn
     from .lagrangian import Best
-    from .master import MasterSolution
     from .params import DepartureParams
 
 # The largest price, in victims: sums of prices of all pods are within 64 bits.
@@ -78,7 +78,7 @@ class Departures:
         attained : int
             The value that the best plan has: a bound that reaches it ends the search.
         """
-        params, center = self.params, self._first_prices(name, held, until)
+        params, center = self.params, self._initial_duals(name, held, until)
         if center is None:
             return None
         master = Master(self.kinds, self.demand, np.ones(self._groups.number, dtype=np.int64), name, held)
@@ -86,25 +86,28 @@ class Departures:
             master.add(*column)
         self._best, bound = None, self._add_groups(center, name, held, master)
         least = params.least_box * self.weight
-        middle, radius = center.pods, np.maximum(params.box * center.pods, least)
-        for _ in range(params.rounds):
-            if -(-bound // SCALE) >= attained or until.expired:
-                break
-            master.box(middle, radius)
-            found = master.solve(until.remaining)
-            if found is None:
-                break
-            value = self._add_groups(found, name, held, master)
+        middle, radius = master.pod_duals(center), np.maximum(params.box * master.pod_duals(center), least)
+
+        def price(solution: MasterSolution) -> bool:
+            nonlocal bound, middle, radius
+            value = self._add_groups(solution, name, held, master)
+            boxed = solution.box_slack > params.settled
             if value > bound:
-                bound, middle = value, found.pods
-                if found.boxed > params.settled:
+                bound, middle = value, master.pod_duals(solution)
+                if boxed:
                     radius = np.maximum.reduce((radius, params.box * middle, least))
             else:
                 radius = radius * params.shrinkage
-            if found.value - bound / SCALE <= params.settled:
-                if found.boxed <= params.settled:
-                    break
+            if solution.objective - bound / SCALE <= params.settled:
+                if not boxed:
+                    return False
                 radius = radius * params.growth
+            master.box(middle, radius)
+            return -(-bound // SCALE) < attained
+
+        if -(-bound // SCALE) < attained:
+            master.box(middle, radius)
+            generate_columns(master, price, until, params.rounds)
         return -(-bound // SCALE)
 
     def by_ladder(self, kind: int, node: int) -> list[list[VictimClass]]:
@@ -122,8 +125,8 @@ class Departures:
             found.append(sorted(mine, key=lambda v: (-int((*v.usage, 1)[rows[0]]), v.index)))
         return found
 
-    def _first_prices(self, name: str, held: Mapping[str, int], until: Deadline) -> MasterSolution | None:
-        """Return the prices of sums over all nodes."""
+    def _initial_duals(self, name: str, held: Mapping[str, int], until: Deadline) -> MasterSolution | None:
+        """Solve the aggregate relaxation; its demand, budget and tier rows are numbered as in any master."""
         scarce, demand = self._scarce, self.demand
         nowhere = np.zeros(0, dtype=np.int64)
         master = Master(self.kinds, demand, nowhere, name, held)
@@ -149,14 +152,14 @@ class Departures:
         """Find columns at the master's prices, and give it those; return how many were unknown."""
         before = len(self.known)
         for column in self._learn(
-            evaluate(self.choices, self.kinds, self.demand, held, _priced(found, name))
+            evaluate(self.choices, self.kinds, self.demand, held, _integer_duals(master, found, name))
         ):
             self.give(master, column)
         return len(self.known) - before
 
     def _add_groups(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
         """Return the bound at the master's prices, and give it the columns of groups that are best then."""
-        prices = _priced(found, name)
+        prices = _integer_duals(master, found, name)
         best = evaluate(self.choices, self.kinds, self.demand, held, prices)
         if self._best is None or best.value > self._best[1].value:
             self._best = prices, best
@@ -246,10 +249,11 @@ def departures_of(
     return None if choices is None else Departures(problem, kinds, scarce, demand, choices, params)
 
 
-def _priced(found: MasterSolution, name: str) -> Prices:
-    """Return the master's prices in whole numbers; the tier that is minimised counts as it is."""
-    tiers = {tier: int(_whole(np.array(price))) for tier, price in found.tiers.items()}
-    return Prices(_whole(found.pods), _whole(found.budgets), {name: SCALE, **tiers})
+def _integer_duals(master: Master, found: MasterSolution, name: str) -> Prices:
+    """Scale the dual values to integers; the tier being minimised has weight 1."""
+    tiers = {tier: int(_whole(-found.duals[row])) for tier, row in master.tier_rows.items()}
+    budgets = _whole(-found.duals[master.budget_rows])
+    return Prices(_whole(master.pod_duals(found)), budgets, {name: SCALE, **tiers})
 
 
 def _whole(prices: Floats) -> Ints:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..colgen.master import TOLERANCE, MasterSolution, generate_columns
 from .master import Master
 
 if TYPE_CHECKING:
@@ -19,10 +20,6 @@ if TYPE_CHECKING:
     from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
     from .columns import Column, Departures
-    from .master import MasterSolution
-
-# A column that the master takes less often than this is not taken, and one within this of once is.
-NOTHING = 1e-6
 
 
 def dive(
@@ -36,52 +33,49 @@ def dive(
     dearest = params.penalty * departures.weight
     master.box(np.zeros_like(dearest), dearest)
     taken: dict[int, int] = {}
-    often: Floats | None = None
+    multiplicity: Floats | None = None
     first = np.inf
     while (found := _priced(departures, name, held, master, until)) is not None:
-        columns, often = list(departures.known), found.often.copy()
+        columns, multiplicity = list(departures.known), found.multiplicity.copy()
         for q, number in taken.items():
-            often[q] -= number
-        first = min(first, found.value)
-        if not free.any() or found.value > first + params.dive_rise:
+            multiplicity[q] -= number
+        first = min(first, found.objective)
+        if not free.any() or found.objective > first + params.dive_rise:
             break
         most, held_now = max(1, int(params.dive_share * free.sum())), 0
-        for q in np.argsort(-often, kind="stable").tolist():
-            if often[q] < NOTHING or (often[q] < 1 - NOTHING and held_now >= most):
+        for q in np.argsort(-multiplicity, kind="stable").tolist():
+            if multiplicity[q] < TOLERANCE or (multiplicity[q] < 1 - TOLERANCE and held_now >= most):
                 break
             kind = columns[q].kind
             if free[kind]:
                 taken[q] = taken.get(q, 0) + 1
                 free[kind] -= 1
                 held_now += 1
-                master.hold(q, taken[q])
+                master.require(q, taken[q])
         if not held_now:  # what the master takes of the free nodes is within its tolerances
             break
-    return None if often is None else _rounded(departures, taken, often)
+    return None if multiplicity is None else _rounded(departures, taken, multiplicity)
 
 
 def _priced(
     departures: Departures, name: str, held: Mapping[str, int], master: Master, until: Deadline
 ) -> MasterSolution | None:
     """Solve the master, with columns that are found at its prices; None out of time."""
-    for _ in range(departures.params.dive_rounds):
-        found = master.solve(until.remaining)
-        if found is None or until.expired:
-            return None
-        if not departures.find(found, name, held, master):
-            return found
-    return master.solve(until.remaining)
+    found = generate_columns(
+        master, lambda at: departures.find(at, name, held, master) > 0, until, departures.params.dive_rounds
+    )
+    return found if found is not None or until.expired else master.solve(until.remaining)
 
 
-def _rounded(departures: Departures, taken: Mapping[int, int], often: Floats) -> dict[int, Column]:
+def _rounded(departures: Departures, taken: Mapping[int, int], multiplicity: Floats) -> dict[int, Column]:
     """Give each node the columns held of its type, and to the others what the master takes most of."""
-    columns = list(departures.known)[: len(often)]
+    columns = list(departures.known)[: len(multiplicity)]
     of_kind: dict[int, list[int]] = {}
     for q, column in enumerate(columns):
         of_kind.setdefault(column.kind, []).append(q)
     found: dict[int, Column] = {}
     for kind, nodes in enumerate(departures.choices.nodes):
         mine = [q for q in of_kind[kind] for _ in range(taken.get(q, 0))]
-        mine += [max(of_kind[kind], key=lambda q: often[q])] * (len(nodes) - len(mine))
+        mine += [max(of_kind[kind], key=lambda q: multiplicity[q])] * (len(nodes) - len(mine))
         found.update((int(n), columns[q]) for n, q in zip(nodes, mine, strict=True))
     return found

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ..backends.lp import Glop
+from ..colgen.master import TOLERANCE, MasterSolution, RestrictedMaster, generate_columns
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,9 +35,6 @@ if TYPE_CHECKING:
 
 # Prices are multiples of 1 / SCALE; sums over the pods of a node are exact in 64-bit floats.
 SCALE = 2**30
-
-# A pattern that is worth no more than this beyond a node does not help.
-TOLERANCE = 1e-6
 
 # Patterns that are added to the program at once, at most.
 MOST_ADDED = 40
@@ -129,63 +126,45 @@ class Relaxation:
     """The linear relaxation; of the patterns those are in it that have helped."""
 
     def __init__(self, covering: Covering) -> None:
-        from ortools.math_opt.python import mathopt
-
-        self._patterns = covering.patterns
-        self._worth = covering.patterns.astype(np.float32)
-        self._model = model = mathopt.Model()
-        out = [model.add_variable(lb=0.0, ub=float(size)) for size in covering.sizes]
-        self._rows = [model.add_linear_constraint(lb=float(size)) for size in covering.sizes]
-        for row, variable in zip(self._rows, out, strict=True):
-            row.set_coefficient(variable, 1.0)
-            uncovered = model.add_variable(lb=0.0)
-            model.objective.set_linear_coefficient(uncovered, UNCOVERED)
-            row.set_coefficient(uncovered, 1.0)
-        self._spare = [model.add_linear_constraint(ub=float(spare)) for spare in covering.spare]
-        for row, classes in zip(self._spare, covering.tiers, strict=True):
-            for c in classes.tolist():
-                row.set_coefficient(out[c], 1.0)
-        self._taken: dict[int, mathopt.Variable] = {}
-        for pattern in covering.patterns.argmax(axis=0).tolist():
-            self._add(pattern)
-        self._solver = Glop(model)
+        self._patterns, self._as_floats = covering.patterns, covering.patterns.astype(np.float32)
+        self._master = master = RestrictedMaster()
+        self._rows, self._spare = master.add_rows(lower=covering.sizes), master.add_rows(upper=covering.spare)
+        for c, size in enumerate(covering.sizes):
+            master.add_variable(0, (c, 1), (self._spare, [c in tier for tier in covering.tiers]), upper=size)
+        for row in self._rows:
+            master.add_variable(UNCOVERED, (row, 1))
+        self._columns: dict[int, None] = {}
+        self._add(covering.patterns.argmax(axis=0).tolist())
 
     def spare(self, spare: Sequence[int]) -> None:
-        """Let the tiers leave out other numbers of pods."""
+        """Change how many pods of each tier may stay unscheduled."""
         for row, number in zip(self._spare, spare, strict=True):
-            row.upper_bound = float(number)
+            self._master.rows[row].upper_bound = float(number)
 
     def solve(self, demand: Ints, until: Deadline, most: float = np.inf) -> Relaxed | None:
-        """Solve it for so many pods of each class.
-
-        None where that fails, time is out, or more nodes than `most` are taken.
-        """
+        """Cover a demand by class; None on failure, on timeout, or if it needs more than `most` nodes."""
         for row, number in zip(self._rows, demand.tolist(), strict=True):
-            row.lower_bound = float(number)
-        while (seconds := until.remaining) > 0:
-            result = self._solver.solve(seconds)
-            if result is None:
-                return None
-            nodes, prices = result.objective_value(), np.array(result.dual_values(self._rows))
-            worth = self._worth @ prices.astype(np.float32)
-            dearest = float(worth.max(initial=0.0))
-            if nodes > most * max(dearest, 1.0) + TOLERANCE:
-                return None
-            known = len(self._taken)
-            best = np.argpartition(-worth, MOST_ADDED)[:MOST_ADDED] if len(worth) > MOST_ADDED else None
-            for pattern in range(len(worth)) if best is None else np.sort(best).tolist():
-                if float(self._patterns[pattern] @ prices) > 1 + TOLERANCE:
-                    self._add(pattern)
-            if len(self._taken) == known:
-                values = result.variable_values(list(self._taken.values()))
-                return Relaxed(nodes, prices, dict(zip(self._taken, values, strict=True)))
-        return None
+            self._master.rows[row].lower_bound = float(number)
+        too_many = False
 
-    def _add(self, pattern: int) -> None:
-        if pattern in self._taken:
-            return
-        variable = self._model.add_variable(lb=0.0)
-        self._model.objective.set_linear_coefficient(variable, 1.0)
-        for c in np.flatnonzero(self._patterns[pattern]).tolist():
-            self._rows[c].set_coefficient(variable, float(self._patterns[pattern, c]))
-        self._taken[pattern] = variable
+        def price(solution: MasterSolution) -> bool:
+            nonlocal too_many
+            duals = solution.duals[self._rows]
+            values = self._as_floats @ duals.astype(np.float32)
+            too_many = solution.objective > most * float(values.max(initial=1.0)) + TOLERANCE
+            best = np.sort(np.argpartition(-values, min(MOST_ADDED, len(values) - 1))[:MOST_ADDED])
+            return not too_many and self._add(best[self._patterns[best] @ duals > 1 + TOLERANCE].tolist())
+
+        found = generate_columns(self._master, price, until)
+        if found is None or too_many:
+            return None
+        taken = dict(zip(self._columns, found.multiplicity.tolist(), strict=True))
+        return Relaxed(found.objective, found.duals[self._rows], taken)
+
+    def _add(self, patterns: Sequence[int]) -> bool:
+        """Add patterns to the master; return whether any was new."""
+        new = dict.fromkeys(pattern for pattern in patterns if pattern not in self._columns)
+        for pattern in new:
+            self._master.add_column(1, (self._rows, self._patterns[pattern]))
+        self._columns |= new
+        return bool(new)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from .covering import TOLERANCE
+from ..colgen.master import TOLERANCE
 
 if TYPE_CHECKING:
     from ...framework.vocabulary.arrays import Ints

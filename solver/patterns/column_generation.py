@@ -1,4 +1,4 @@
-"""Column generation: patterns of what may stand on a node, and how often each is taken.
+"""Column generation: the Dantzig-Wolfe formulation of a whole round model.
 
 Where nodes are alike, a model is its linking rows plus a choice of one pattern for each node (Dantzig and
 Wolfe). A master LP chooses how often; its duals price the pattern that would help most, found by CP-SAT on
@@ -25,13 +25,16 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.errors import InternalError
+from ..backends.lp import limits
 from ..bounds.lp_relaxation import linear
 from ..bounds.safe_bounds import least, reduced_costs, sum_below, usable
+from ..colgen.master import TOLERANCE, MasterSolution, RestrictedMaster, generate_columns
+from ..colgen.pricing import Pricer
 from ..deadline import Deadline, monotonic
+from ..model.submodel import Submodels
 from .integer_master import Effects, IntegerMaster
 from .params import DEFAULT
-from .pricing import Pricing
-from .restricted_master import Prices, RestrictedMaster
 
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
@@ -45,9 +48,6 @@ if TYPE_CHECKING:
 
 # Costs of patterns are multiples of 1 / SCALE.
 SCALE = 2**20
-
-# A pattern whose reduced cost is within this of zero does not help the master.
-TOLERANCE = 1e-6
 
 
 @dataclass
@@ -105,7 +105,7 @@ class ColumnGeneration:
         self._blocks, self._patterns, self._cost = blocks, patterns, cost
         self._links = linear(rows.subset(blocks.linking))
         self._effects = Effects(self._links, cost)
-        self._pricing = [Pricing(rows, kind, new_solver) for kind in blocks.types]
+        self._pricing = [Pricer(_node_model(rows, kind), new_solver) for kind in blocks.types]
         self._stable: tuple[float, Floats] | None = None
         self._stopped = False
 
@@ -117,30 +117,43 @@ class ColumnGeneration:
 
     def tighten(self, until: Deadline, workers: int, target: int) -> None:
         """Price patterns until the bound cannot rise, reaches the target, or time is out."""
-        master = RestrictedMaster(self._links, self._blocks, self._cost)
-        for k, kind in enumerate(self._blocks.types):
+        master, links, kinds, params = RestrictedMaster(), self._links, self._blocks.types, self._params
+        linking = master.add_rows(limits(links.floor), limits(links.ceiling))
+        sizes = [len(kind.members) for kind in kinds]
+        convexity = master.add_rows(sizes, sizes)
+        for v in self._blocks.shared.tolist():
+            master.add_variable(
+                self._cost[v], self._effects.columns.of(v), lower=links.low[v], upper=links.high[v]
+            )
+        for kind, row in zip(kinds, convexity, strict=True):
             for cost, effect in self._effects.of(kind, self._patterns.of(kind)):
-                master.add(k, cost, effect)
-        params = self._params
+                master.add_column(cost, (linking, effect), (row, 1))
         smooth, gap, slow = params.smoothing, 0.0, False
+
+        def price(solution: MasterSolution) -> bool:
+            nonlocal smooth, gap, slow
+            if self._stopped:
+                return False
+            duals, begin, improving = solution.duals[linking], monotonic(), False
+            smooth, center = (0.0, duals) if self._stable is None else (smooth, self._stable[1])
+            found = self._price(smooth * center + (1 - smooth) * duals, pool, workers, until, gap)
+            slow |= monotonic() - begin > params.slow_pricing * math.ceil(len(kinds) / workers)
+            for kind, row, patterns in zip(kinds, convexity, found, strict=True):
+                new = [pattern for pattern in patterns if self._patterns.add(kind, pattern)]
+                for cost, effect in self._effects.of(kind, new):
+                    master.add_column(cost, (linking, effect), (row, 1))
+                    improving |= cost - float(effect @ duals) - solution.duals[row] < -TOLERANCE
+            if self.bound is not None and self.bound >= min(
+                target, math.ceil(solution.objective - TOLERANCE)
+            ):
+                return False
+            exact = smooth == 0.0 and gap == 0.0
+            gap = params.pricing_gap if slow and (improving or smooth > 0.0) else 0.0
+            smooth = params.smoothing if improving else 0.0
+            return improving or not exact
+
         with ThreadPoolExecutor(workers) as pool:
-            while not until.expired and not self._stopped:
-                prices = master.solve(until.remaining)
-                if prices is None:
-                    return
-                if self._stable is None:
-                    smooth = 0.0
-                center = prices.rows if self._stable is None else self._stable[1]
-                begin = monotonic()
-                found = self._price(smooth * center + (1 - smooth) * prices.rows, pool, workers, until, gap)
-                slow |= monotonic() - begin > params.slow_pricing * math.ceil(len(self._pricing) / workers)
-                gained = self._add(master, prices, found)
-                if self.bound is not None and self.bound >= min(target, math.ceil(prices.value - TOLERANCE)):
-                    return
-                if not gained and smooth == 0.0 and gap == 0.0:
-                    return
-                gap = params.pricing_gap if slow and (gained or smooth > 0.0) else 0.0
-                smooth = params.smoothing if gained else 0.0
+            generate_columns(master, price, until)
 
     def best(self, values: Ints, solver: cp_model.CpSolver) -> Ints | None:
         """Take the best whole numbers of the patterns known; return a solution of the whole model.
@@ -153,16 +166,6 @@ class ColumnGeneration:
         patterns = [self._patterns.of(kind) for kind in self._blocks.types]
         return IntegerMaster(self._links, self._blocks, patterns, self._cost).best(values, solver)
 
-    def _add(self, master: RestrictedMaster, prices: Prices, found: list[list[Ints]]) -> bool:
-        """Add the new patterns to the master; return whether one of them helps."""
-        helps = False
-        for k, (kind, patterns) in enumerate(zip(self._blocks.types, found, strict=True)):
-            new = [pattern for pattern in patterns if self._patterns.add(kind, pattern)]
-            for cost, effect in self._effects.of(kind, new):
-                master.add(k, cost, effect)
-                helps |= cost - float(effect @ prices.rows) - prices.types[k] < -TOLERANCE
-        return helps
-
     def _price(
         self, duals: Floats, pool: ThreadPoolExecutor, workers: int, until: Deadline, gap: float
     ) -> list[list[Ints]]:
@@ -173,13 +176,13 @@ class ColumnGeneration:
 
         threads = max(1, workers // len(self._pricing))
 
-        def price(part: Pricing) -> tuple[int | None, list[Ints]]:
-            return part.best(costs[part.kind.first], until.remaining, threads, gap)
+        def price(pricer: Pricer, kind: NodeType) -> tuple[int | None, list[Ints]]:
+            return pricer.solve(costs[kind.first].tolist(), until.remaining, gap, threads)
 
-        answers = list(pool.map(price, self._pricing))
-        told = [bound for bound, _ in answers if bound is not None]
-        if len(told) == len(answers):
-            whole = sum(b * len(k.members) for b, k in zip(told, self._blocks.types, strict=True))
+        answers = list(pool.map(price, self._pricing, self._blocks.types))
+        bounds = [bound for bound, _ in answers if bound is not None]
+        if len(bounds) == len(answers):
+            whole = sum(b * len(k.members) for b, k in zip(bounds, self._blocks.types, strict=True))
             shared = self._blocks.shared
             apart = least(self._links.low[shared], self._links.high[shared], (low[shared], high[shared]))
             total = sum_below(np.concatenate((y * sides, apart, [whole / SCALE])))
@@ -187,3 +190,10 @@ class ColumnGeneration:
                 self._stable = (total, duals)
             self.bound = max(math.ceil(total), math.ceil(total) if self.bound is None else self.bound)
         return [patterns for _, patterns in answers]
+
+
+def _node_model(rows: Rows, kind: NodeType) -> cp_model.CpModel:
+    submodel = Submodels(rows.subset(kind.local), np.zeros_like(rows.low)).extract(kind.first)
+    if submodel is None:
+        raise InternalError("the constraints of a node exclude its current pods")
+    return submodel.model

@@ -8,8 +8,7 @@ optimum let no pattern of a type be worth more than z_t, every plan keeps, for w
 
 since what stands on a node in the end is a pattern. That is one more row of the sums
 (`planners.disruption.rebalance.sums`). The bound on z_t is CP-SAT's own, so the row holds whatever the
-master's
-tolerances.
+master's tolerances.
 
 Source: Gilmore and Gomory, A linear programming approach to the cutting-stock problem.
 """
@@ -18,7 +17,6 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field
-from datetime import timedelta
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -27,7 +25,8 @@ from ortools.sat.python import cp_model
 from ....encoders.moves import leavers_of
 from ....solver.backends import cpsat
 from ....solver.backends.cpsat import cp_solver
-from ....solver.backends.lp import attempted
+from ....solver.colgen.master import MasterSolution, RestrictedMaster, generate_columns
+from ....solver.colgen.pricing import Pricer
 from .patterns import NodeType, Pattern, Prices
 
 if TYPE_CHECKING:
@@ -133,31 +132,42 @@ class Packing:
                 self.patterns[k][tuple(sorted(there.get(node, {}).items()))] = None
 
     def tighten(self, until: Deadline) -> bool:
-        """Look for patterns until none helps or the time is up; return whether none helps any more.
+        """Generate patterns and return whether that converged; each round adds a cut to the relaxation."""
+        assert self.problem.mobility is not None
+        master, admit = RestrictedMaster(), self.problem.mobility.goal == "admit"
+        cover = master.add_rows(lower=self.due)
+        supply = master.add_rows(upper=[len(kind.nodes) for kind in self.types])
 
-        Each round's prices become a row of the sums where they bound more than those before.
-        """
-        while not until.expired:
-            prices = self._prices(until.remaining)
-            if prices is None:
-                return False
-            whole = [max(0, round(p * _SCALE / max(prices.max(), 1e-12))) for p in prices.tolist()]
-            most, new = [], False
-            for k in range(len(self.types)):
-                worth, pattern = self._best(k, whole, until)
-                most.append(worth)
-                if pattern is not None and pattern not in self.patterns[k]:
-                    self.patterns[k][pattern] = None
-                    new = True
-            self.sums.add_prices(self.types, Prices(tuple(whole), tuple(most)), self.due)
-            if not new:
-                return True
-        return False
+        def add(k: int, pattern: Pattern) -> None:
+            cost = 0 if admit or self.types[k].kept else self._price(self.types[k].nodes[0])
+            master.add_column(cost, (supply[k], 1), *pattern)
 
-    def _best(self, k: int, prices: Sequence[int], until: Deadline) -> tuple[int, Pattern | None]:
-        """Return the most that a pattern of a type may be worth, and the best one that was found."""
+        def price(solution: MasterSolution) -> bool:
+            duals = np.maximum(solution.duals[cover], 0.0)
+            scaled = [round(dual * _SCALE / max(duals.max(), 1e-12)) for dual in duals.tolist()]
+            bounds, new = [], False
+            for k, known in enumerate(self.patterns):
+                bound, pattern = self._best(k, scaled, until)
+                bounds.append(bound)
+                if pattern is not None and pattern not in known:
+                    known[pattern], new = None, True
+                    add(k, pattern)
+            self.sums.add_prices(self.types, Prices(tuple(scaled), tuple(bounds)), self.due)
+            return new
+
+        for k, patterns in enumerate(self.patterns):
+            for pattern in patterns:
+                add(k, pattern)
+        levels = sorted({cls.priority for cls in self.problem.classes})
+        for cls in self.problem.classes:
+            if admit and (pending := self.more[cls.index]):
+                master.add_variable(-(10 ** levels.index(cls.priority)), (cls.index, -1), upper=pending)
+        return generate_columns(master, price, until) is not None
+
+    def _best(self, k: int, duals: Sequence[int], until: Deadline) -> tuple[int, Pattern | None]:
+        """Return an upper bound on the dual value of a type's patterns, and the best pattern found."""
         kind, model = self.types[k], cp_model.CpModel()
-        used = [c for c, p in enumerate(prices) if p > 0 and kind.limits[c] > 0]
+        used = [c for c, p in enumerate(duals) if p > 0 and kind.limits[c] > 0]
         x = {c: model.new_int_var(0, kind.limits[c], f"x{c}") for c in used}
         for r, room in enumerate(kind.room):
             amounts = [int(self._sizes[c][r]) for c in used]
@@ -165,55 +175,11 @@ class Packing:
             model.add(
                 sum((a // divisor) * x[c] for a, c in zip(amounts, used, strict=True)) <= room // divisor
             )
-        model.maximize(sum(prices[c] * x[c] for c in used))
-        solver = cp_solver(max(min(_PRICING_LIMIT, until.remaining), 0.05))
-        bound = cpsat.solve(solver, model, if_infeasible="no_solution").bound
+        seconds = max(min(_PRICING_LIMIT, until.remaining), 0.05)
+        bound, found = Pricer(model, cp_solver, maximize=True).solve([duals[c] for c in used], seconds)
         if bound is None:
-            return sum(prices[c] * kind.limits[c] for c in used), None
-        return bound, tuple((c, n) for c in used if (n := solver.value(x[c])))
-
-    def _prices(self, seconds: float) -> np.ndarray[tuple[int], np.dtype[np.float64]] | None:
-        """Solve the master; return the prices of the classes, None where that fails."""
-        from ortools.math_opt.python import mathopt
-
-        model = mathopt.Model()
-        cover = [model.add_linear_constraint(lb=float(d)) for d in self.due.tolist()]
-        for k, kind in enumerate(self.types):
-            limit = model.add_linear_constraint(ub=float(len(kind.nodes)))
-            cost = self._cost(kind)
-            for pattern in self.patterns[k]:
-                taken = model.add_variable(lb=0.0)
-                limit.set_coefficient(taken, 1.0)
-                for c, number in pattern:
-                    cover[c].set_coefficient(taken, float(number))
-                if cost:
-                    model.objective.set_linear_coefficient(taken, cost)
-        self._admit(model, cover)
-        limits = mathopt.SolveParameters(time_limit=timedelta(seconds=max(seconds, 0.05)), threads=1)
-        result = attempted(lambda: mathopt.solve(model, mathopt.SolverType.GLOP, params=limits))
-        if result is None or not result.has_dual_feasible_solution():
-            return None
-        return np.array([max(0.0, result.dual_values(row)) for row in cover])
-
-    def _cost(self, kind: NodeType) -> float:
-        mobility = self.problem.mobility
-        if mobility is None or mobility.goal == "admit" or kind.kept:
-            return 0.0
-        return float(self._price(kind.nodes[0]))
-
-    def _admit(self, model: object, cover: Sequence[object]) -> None:
-        """Let pods come that wait, the more important the more they count, where that is the goal."""
-        mobility = self.problem.mobility
-        if mobility is None or mobility.goal != "admit":
-            return
-        levels = sorted({c.priority for c in self.problem.classes})
-        for cls in self.problem.classes:
-            most = int(self.more[cls.index])
-            if most:
-                came = model.add_variable(lb=0.0, ub=float(most))  # type: ignore[attr-defined]
-                cover[cls.index].set_coefficient(came, -1.0)  # type: ignore[attr-defined]
-                weight = -float(10 ** levels.index(cls.priority))
-                model.objective.set_linear_coefficient(came, weight)  # type: ignore[attr-defined]
+            return sum(duals[c] * kind.limits[c] for c in used), None
+        return bound, tuple((c, n) for c, n in zip(used, found[-1][: len(used)].tolist(), strict=True) if n)
 
     # -- whole numbers --
 

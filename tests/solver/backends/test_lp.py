@@ -10,7 +10,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
-from kubestow.solver.backends.lp import Glop
+from kubestow.solver.backends.lp import LinearProgram
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import Completion, RoundModel
 from kubestow.solver.packing.covering import Covering, Relaxation
@@ -39,24 +39,27 @@ def worn_out(monkeypatch):
 
 def small():
     """The least x that is 2 or more."""
-    model = mathopt.Model()
-    x = model.add_variable(lb=2.0)
-    model.minimize(x)
-    return model, x
+    program = LinearProgram()
+    return program, program.variables[program.add_variable(1, lower=2)]
 
 
 def test_glop_begins_anew_where_it_breaks_down_on_its_last_basis(worn_out):
-    model, x = small()
-    solver = Glop(model)
+    program, x = small()
     for least in (2.0, 3.0, 4.0):
         x.lower_bound = least
-        assert solver.solve(PLENTY).objective_value() == pytest.approx(least)
+        assert program.optimize(PLENTY).objective == pytest.approx(least)
     assert len(worn_out) == 2
 
 
 def test_glop_that_breaks_down_from_the_beginning_too_has_no_solution(monkeypatch):
     monkeypatch.setattr(mathopt.IncrementalSolver, "solve", break_down)
-    assert Glop(small()[0]).solve(PLENTY) is None
+    assert small()[0].optimize(PLENTY) is None
+
+
+def test_an_infeasible_program_has_no_solution():
+    program = LinearProgram()
+    program.add_variable(1, (program.add_rows(lower=2), 1), upper=1)
+    assert program.optimize(PLENTY) is None
 
 
 def bound_by_columns():

@@ -1,0 +1,1 @@
+"""Column generation: the restricted master, loop and CP-SAT pricer that all formulations share."""
