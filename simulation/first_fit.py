@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from ..framework.cycle.runtime import framework_for
 from ..framework.index.cluster import Cluster
+from ..framework.runs.packing import first_by_name, pack
 from ..framework.state.state import State
 
 
@@ -16,24 +16,7 @@ def first_fit(cluster: Cluster, state: State, pods: Sequence[int], nodes: Sequen
     """Place pods on some nodes where every filter lets them; return those that are left."""
     within = np.zeros(cluster.n_nodes, dtype=np.bool_)
     within[list(nodes)] = True
-    left: list[int] = []
-    hopeless: set[tuple[int, int]] = set()
-    for i in pods:
-        kind = (cluster.pods[i].cls, state.version)
-        if kind in hopeless:
-            left.append(i)
-            continue
-        framework = framework_for(cluster, i)
-        feasible = framework.bindable(state, i, nominated=True)
-        feasible = feasible[within[feasible]]
-        if not len(feasible):
-            hopeless.add(kind)
-            left.append(i)
-            continue
-        n = int(feasible[cluster.name_ranks[feasible].argmin()])
-        state.withdraw(i)
-        state.place(i, n, framework.reserve(state, i, n))
-    return left
+    return [pod for pod, node in pack(state, pods, first_by_name, within, groups=False) if node < 0]
 
 
 def waste(cluster: Cluster, state: State, names: set[str]) -> float:

@@ -23,11 +23,11 @@ import numpy as np
 from ...models.lifecycle.recreated import with_replacements
 from ...models.moves import MoveOptions
 from ..build import build_cluster
-from ..cycle.runtime import framework_for
 from ..rules.budgets import budgets_of
 from ..rules.movable import movable
 from ..state.moves import Bind, Leave, Mark, Move
 from ..state.state import State
+from .packing import pack
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -199,7 +199,7 @@ class _Emptying:
                 self._allowed[budget.index] = budget.allowed
         # nodes that cannot be emptied take first, then those that would be emptied last
         last = {node: -k for k, node in enumerate(movable.candidates())}
-        self._order = sorted(range(cluster.n_nodes), key=lambda n: (last.get(n, -cluster.n_nodes), n))
+        self._rank = np.array([last.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
 
     def run(self, nodes: Sequence[int]) -> tuple[int, tuple[Move, ...]]:
         """Empty as many of the nodes as first fit does; return their number and the moves."""
@@ -227,26 +227,22 @@ class _Emptying:
             state.mark(i)
             state.remove(i)
             moves += (Mark(i), Leave(i))
-        for i in sorted(pods, key=lambda i: (*(-amount for amount in cluster.usage[i].tolist()), i)):
-            twin = self._twins[i]
-            target = self._first(state, twin, targets)
-            if target is None:
+        largest_first = sorted(pods, key=lambda i: (*(-amount for amount in cluster.usage[i].tolist()), i))
+        for twin, target in pack(state, (self._twins[i] for i in largest_first), self._first, targets):
+            if target < 0:
                 return None
-            state.place(twin, target)
             moves.append(Bind(twin, target))
         self._state, self._targets, self._allowed = state, targets, dict(allowed)
         self._took_in.update(move.node for move in moves if isinstance(move, Bind))
         return moves
 
-    def _first(self, state: State, twin: int, targets: Bools) -> int | None:
-        """Return the first node that takes a pod."""
+    def _first(self, state: State, twin: int, nodes: Ints) -> int:
+        """Choose the best-ranked node with enough capacity, even if the pod's profile does not check that."""
         cluster, wanted = self._cluster, self._cluster.usage[twin][:, None]
         free = cluster.allocatable - state.requested
         roomy = ((wanted <= free) | (wanted == 0)).all(axis=0) & (state.pod_count < cluster.allowed_pods)
-        fine = np.zeros(cluster.n_nodes, dtype=bool)
-        fine[framework_for(cluster, twin).bindable(state, twin, nominated=True)] = True
-        fine &= targets & roomy
-        return next((n for n in self._order if fine[n]), None)
+        nodes = nodes[roomy[nodes]]
+        return int(nodes[self._rank[nodes].argmin()]) if len(nodes) else -1
 
     def _charged(self, pods: Sequence[int]) -> Mapping[int, int] | None:
         """Return what budgets allow after these pods are evicted; None where they do not allow that."""

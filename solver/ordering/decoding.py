@@ -10,8 +10,8 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.cycle.kinds import kind_of
-from ...framework.cycle.runtime import framework_for
-from ...framework.measures.group_rules import broken_groups, nodes_for_member, partly_evicted
+from ...framework.measures.group_rules import broken_groups, partly_evicted
+from ...framework.runs.packing import choose_node, first
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ..model.device_solution import hand_out
@@ -68,7 +68,7 @@ def complete(
     chosen: Mapping[str, Allocation] = NO_ALLOCATIONS,
     *,
     order: Iterable[int] | None = None,
-    choose: Callable[[State, int, Ints], int] | None = None,
+    choose: Callable[[State, int, Ints], int] = first,
     until: Deadline | None = None,
 ) -> Completed:
     """Follow valid moves, then bind one after the other whatever still passes somewhere.
@@ -94,16 +94,9 @@ def complete(
             continue
         if until is not None and until.expired:
             break
-        joining = nodes_for_member(cluster, state, i)
-        if not joining.any():
+        if (node := choose_node(state, i, choose)) < 0:
             hopeless.add(kind)
             continue
-        feasible = framework_for(cluster, i).bindable(state, i)
-        feasible = feasible[joining[feasible]]
-        if len(feasible) == 0:
-            hopeless.add(kind)
-            continue
-        node = int(feasible[0]) if choose is None else choose(state, i, feasible)
         # with devices that are free now: those chosen for it may have been given to others
         move = Bind(i, node)
         apply_moves(cluster, state, [move])

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.runs.packing import first
 from ....solver.deadline import NEVER, Deadline
 from ....solver.plans.apply import apply_moves
-from ...disruption.rebalance.starts import candidates, emptied, first
+from ...disruption.rebalance.starts import candidates, emptied
 from ...disruption.rebalance.value import free_nodes
 from ..provision.estimate import Estimator
 from ..provision.sample import sample

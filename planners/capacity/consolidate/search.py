@@ -9,12 +9,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
+from ....framework.runs.packing import tightest
 from ....models import tiers
 from ....models.errors import is_interrupt
 from ....solver.deadline import Deadline
 from ....solver.plans.objective import TierValue
 from ...disruption.rebalance.search import MoveSearch
-from ...disruption.rebalance.starts import one_at_a_time, tightest
+from ...disruption.rebalance.starts import one_at_a_time
 from ..provision.master import NODES
 from ..provision.proposals import combined, exhaust
 from ..provision.search import least_of

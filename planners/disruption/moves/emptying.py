@@ -18,7 +18,7 @@ from ....framework.state.moves import Bind, Cordon, Uncordon
 from ....solver.plans.apply import apply_moves
 from .batches import Batches, leave
 from .obstacles import lack_of_places, lack_of_room
-from .placing import by_scores, largest_first, tightly
+from .placing import by_scores, largest_first, relocating, tightly
 from .sequence import sequence
 
 if TYPE_CHECKING:
@@ -90,8 +90,7 @@ class Emptying:
         self._open[list(task.shut)] = False
         self._settled = np.ones(n, dtype=np.bool_)
         self._settled[list(task.nodes)] = False
-        scores = by_scores(moving, self._open, self._settled)
-        self._choices = (scores, tightly(moving, self._open, self._settled))
+        self._choices = [relocating(choice, self._open, self._settled) for choice in (by_scores, tightly)]
 
     def run(self) -> Emptied:
         """Empty the nodes."""

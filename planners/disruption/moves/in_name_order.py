@@ -22,7 +22,7 @@ from ....framework.rules.eviction_budgets import charged
 from ....framework.state.moves import Bind, Cordon, Uncordon
 from ....solver.plans.apply import apply_moves
 from .batches import leave
-from .placing import by_scores
+from .placing import by_scores, relocating
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -67,7 +67,7 @@ class InNameOrder:
         self._open = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
         self._open[list(task.shut)] = False
         # A drain that is not prepared prefers no node.
-        self._choose = by_scores(task.moving, self._open, self._open)
+        self._choose = relocating(by_scores, self._open, self._open)
         self._out: dict[int, tuple[int, int]] = {}
         self._taken: Counter[str] = Counter()
         self._found = NamedRun()

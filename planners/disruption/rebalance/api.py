@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
+from ....framework.runs.packing import tightest
 from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import ProgressListener, unwatched
@@ -21,7 +22,7 @@ from .front import front
 from .making_room import room_made
 from .round import MoveRound, MoveWishes, move_round
 from .search import MoveSearch
-from .starts import one_at_a_time, tightest
+from .starts import one_at_a_time
 from .value import value_of
 
 if TYPE_CHECKING:

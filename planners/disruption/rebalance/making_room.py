@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....framework.rules.groups import group_of
+from ....framework.runs.packing import tightest
 from ....framework.state.moves import Bind, Leave
 from ....solver.plans.apply import apply_moves, fits
-from .starts import emptied, tightest
+from .starts import emptied
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.runs.packing import pack, tightest
 from ....framework.state.moves import Bind
 from ....solver.plans.apply import apply_moves
 from .assignment import Relocations
 from .order import greedy_order
-from .starts import emptied, tightest
+from .starts import emptied
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
-    from ....framework.state.state import State
     from ....framework.vocabulary.arrays import Bools
     from .order import MoveOrder
     from .packing import Packing
@@ -107,15 +107,13 @@ def _finished(problem: Problem, order: MoveOrder, nodes: Bools) -> tuple[Move, .
     mobility = problem.mobility
     assert mobility is not None
     moves, state = list(order.moves), order.state.copy()
-    for made in [i for pods in order.away.values() for i in pods]:
-        step = _step(problem, state, made, nodes)
-        if step is None:
+    for pod, node in pack(state, (i for pods in order.away.values() for i in pods), tightest, nodes):
+        if node < 0:
             moves = order.moves[: order.clean]
             state = problem.state.copy()
             apply_moves(problem.cluster, state, moves)
             break
-        apply_moves(problem.cluster, state, [step])
-        moves.append(step)
+        moves.append(Bind(pod, node))
     for node in np.flatnonzero(~nodes).tolist():
         pods = [i for i in mobility.successors if int(state.node_of[i]) == node]
         trial = state.copy()
@@ -124,8 +122,3 @@ def _finished(problem: Problem, order: MoveOrder, nodes: Bools) -> tuple[Move, .
             moves += more
             state = trial
     return tuple(moves)
-
-
-def _step(problem: Problem, state: State, made: int, nodes: Bools) -> Bind | None:
-    node = tightest(problem, state, made, nodes)
-    return None if node < 0 else Bind(made, node)

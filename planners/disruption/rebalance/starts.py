@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.cycle.runtime import framework_for
-from ....framework.measures.group_rules import nodes_for_member
+from ....framework.runs.packing import first, pack, tightest
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.plans.apply import apply_moves
 from .value import free_nodes
@@ -16,39 +15,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ....encoders.problem import Problem
+    from ....framework.runs.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....framework.vocabulary.arrays import Bools
     from ....solver.deadline import Deadline
 
 
-class Choice(Protocol):
-    """Chooses the node of a pod among some that are open; -1 for none."""
-
-    def __call__(self, problem: Problem, state: State, pod: int, within: Bools) -> int:
-        """Return the node."""
-
-
-def first(problem: Problem, state: State, pod: int, within: Bools) -> int:
-    """Choose the first node that passes."""
-    feasible = framework_for(problem.cluster, pod).bindable(state, pod)
-    feasible = feasible[within[feasible]]
-    return int(feasible[0]) if len(feasible) else -1
-
-
-def tightest(problem: Problem, state: State, pod: int, within: Bools) -> int:
-    """Choose the node with the least room left, as a share of what it has."""
-    feasible = framework_for(problem.cluster, pod).bindable(state, pod)
-    feasible = feasible[within[feasible]]
-    if len(feasible) == 0:
-        return -1
-    size = np.maximum(problem.cluster.allocatable[:2, feasible], 1).astype(float)
-    left = 1 - state.requested[:2, feasible].astype(float) / size
-    return int(feasible[np.argmin(left.sum(axis=0))])
-
-
 def one_at_a_time(
-    problem: Problem, choose: Choice = first, until: Deadline | None = None, begin: Sequence[Move] = ()
+    problem: Problem, choose: NodeChoice = first, until: Deadline | None = None, begin: Sequence[Move] = ()
 ) -> tuple[Move, ...]:
     """Empty one node after the other, the one first whose pods are least, if all its pods go elsewhere.
 
@@ -115,7 +90,7 @@ def these_emptied(problem: Problem, nodes: Sequence[int], until: Deadline) -> tu
 
 
 def emptied(
-    problem: Problem, state: State, pods: list[int], within: Bools, choose: Choice
+    problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> list[Move] | None:
     """Move some pods of a node to others, in batches that budgets admit; None where one finds no node.
 
@@ -135,14 +110,10 @@ def emptied(
             state.mark(i)
             state.remove(i)
             moves += [Mark(i), Leave(i)]
-        for i in batch:
-            made = mobility.successors[i]
-            node = choose(problem, state, made, within & nodes_for_member(problem.cluster, state, made))
+        for pod, node in pack(state, (mobility.successors[i] for i in batch), choose, within):
             if node < 0:
                 return None
-            step = Bind(made, node)
-            apply_moves(problem.cluster, state, [step])
-            moves.append(step)
+            moves.append(Bind(pod, node))
     return moves
 
 
