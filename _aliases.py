@@ -26,6 +26,7 @@ MOVED: Final[dict[str, str]] = {
     "apply": "planners.apply",
     "solver.regress": "studies.regress",
     "solver.study": "studies.batch",
+    "solver.model.sparse_rows": "solver.backends.sparse_rows",
     "solver.bounds.boxstep": "solver.colgen.master",
     "solver.patterns.restricted_master": "solver.colgen.master",
     "solver.columns.master": "solver.colgen.master",

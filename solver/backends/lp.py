@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ortools.math_opt.python import mathopt
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
-    from ..model.sparse_rows import Ints, Rows
+    from .sparse_rows import Ints, Rows
 
     Floats = NDArray[np.float64]
     Entries = tuple[ArrayLike, ArrayLike]

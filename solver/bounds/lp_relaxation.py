@@ -22,13 +22,13 @@ import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ..backends.lp import solve_rows
-from ..model.sparse_rows import Rows, Sparse
+from ..backends.sparse_rows import Rows, Sparse
 from .safe_bounds import least, reduced_costs, sum_below, usable
 
 if TYPE_CHECKING:
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
-    from ..model.sparse_rows import Ints
+    from ..backends.sparse_rows import Ints
     from .safe_bounds import Floats
 
 

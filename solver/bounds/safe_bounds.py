@@ -16,7 +16,7 @@ from ..backends.lp import limits
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from ..model.sparse_rows import Ints, Rows, Sparse
+    from ..backends.sparse_rows import Ints, Rows, Sparse
 
     Floats = NDArray[np.float64]
 

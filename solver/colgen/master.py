@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..backends.lp import Entries, Floats
+    from ..backends.sparse_rows import Ints
     from ..deadline import Deadline
-    from ..model.sparse_rows import Ints
 
 # Reduced costs and multiplicities closer than this count as equal.
 TOLERANCE = 1e-6

@@ -12,7 +12,7 @@ from ..backends import cpsat
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..model.sparse_rows import Ints
+    from ..backends.sparse_rows import Ints
 
 
 @dataclass

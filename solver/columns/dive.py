@@ -22,8 +22,8 @@ from .pricing import Column
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..backends.sparse_rows import Ints
     from ..deadline import Deadline
-    from ..model.sparse_rows import Ints
     from .generation import Columns
     from .params import ColumnParams
 

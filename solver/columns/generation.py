@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ..backends import cpsat
+    from ..backends.sparse_rows import Ints
     from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
-    from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern
     from .params import ColumnParams
     from .round import TypeRound

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..backends import cpsat
-    from ..model.sparse_rows import Ints
+    from ..backends.sparse_rows import Ints
     from .device_patterns import DevicePattern, Pattern
     from .round import LikeNodes, TypeRound
 

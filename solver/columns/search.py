@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ..backends import cpsat
+    from ..backends.sparse_rows import Ints
     from ..deadline import Deadline
-    from ..model.sparse_rows import Ints
     from .dive import Filled
     from .params import ColumnParams
     from .round import TypeRound

@@ -32,8 +32,8 @@ import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ..backends.lp import solve_rows
+from ..backends.sparse_rows import Rows, Sparse
 from ..bounds.lp_relaxation import safe_bound
-from ..model.sparse_rows import Rows, Sparse
 from .device_patterns import number_of
 
 if TYPE_CHECKING:
@@ -41,8 +41,8 @@ if TYPE_CHECKING:
 
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
+    from ..backends.sparse_rows import Ints
     from ..bounds.safe_bounds import Floats
-    from ..model.sparse_rows import Ints
     from .device_patterns import DevicePattern
     from .round import LikeNodes, TypeRound
 

@@ -25,7 +25,7 @@ from .params import DEFAULT
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..model.sparse_rows import Ints
+    from ..backends.sparse_rows import Ints
     from ..model.variable_index import VariableIndex
     from .params import LnsParams
 

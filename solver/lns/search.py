@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ..backends import cpsat
+from ..backends.sparse_rows import Sparse, entries, extremes
 from ..model.round_model import Completion
-from ..model.sparse_rows import Sparse, entries, extremes
 from ..patterns.recombination import RecombinationAttempt
 from .neighbourhoods import Neighbourhoods
 from .params import DEFAULT
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ..backends.sparse_rows import Ints, Rows
     from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
-    from ..model.sparse_rows import Ints, Rows
     from ..model.submodel import Submodel
     from ..options import SolveOptions
     from ..patterns.recombination import Recombination

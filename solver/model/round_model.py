@@ -21,8 +21,8 @@ from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
 from ..backends import cpsat
+from ..backends.sparse_rows import Rows, rows_of
 from ..deadline import monotonic
-from .sparse_rows import Rows, rows_of
 from .submodel import Submodels
 from .variable_index import VariableIndex
 
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ..backends.sparse_rows import Ints
     from ..options import SolveOptions
     from .component import Component
     from .solution import Solution
-    from .sparse_rows import Ints
 
 # Weighted sums of tiers stay below this: every weight and every sum is exact in CP-SAT and in a float.
 WEIGHT_LIMIT = 2**40

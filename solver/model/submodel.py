@@ -13,10 +13,10 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
-from .sparse_rows import entries
+from ..backends.sparse_rows import entries
 
 if TYPE_CHECKING:
-    from .sparse_rows import Bools, Ints, Rows
+    from ..backends.sparse_rows import Bools, Ints, Rows
 
 # Limits are clipped to this, so that their differences fit in 64 bits; activities of rows are far smaller.
 FAR = 2**61

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ...encoders.devices.variables import device_variables
+from ..backends.sparse_rows import entries
 from .device_solution import read_devices
 from .solution import Solution
-from .sparse_rows import entries
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ...encoders.context import Context
     from ...encoders.terms import Terms
-    from .sparse_rows import Ints
+    from ..backends.sparse_rows import Ints
 
 
 class VariableIndex:

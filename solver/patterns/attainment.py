@@ -24,8 +24,8 @@ from .slack_bounds import SlackBounds
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
+    from ..backends.sparse_rows import Ints, Rows
     from ..deadline import Deadline
-    from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeTypes
     from .params import PatternParams
 

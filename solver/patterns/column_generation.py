@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ..backends import cpsat
+    from ..backends.sparse_rows import Ints, Rows
     from ..bounds.safe_bounds import Floats
-    from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeType, NodeTypes
     from .params import PatternParams
 

@@ -18,7 +18,7 @@ import numpy as np
 from ...encoders.linear import HIGHEST
 
 if TYPE_CHECKING:
-    from ..model.sparse_rows import Ints, Rows
+    from ..backends.sparse_rows import Ints, Rows
     from .node_types import NodeType
 
 # Assignments of half a block, and pairs that may fit, beyond which nothing is listed; fewer where more rows

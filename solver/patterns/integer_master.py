@@ -21,8 +21,8 @@ from ..backends import cpsat
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from ..backends.sparse_rows import Ints, Rows
     from ..bounds.safe_bounds import Floats
-    from ..model.sparse_rows import Ints, Rows
     from .node_types import NodeType, NodeTypes
 
 

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..model.sparse_rows import extremes
+from ..backends.sparse_rows import extremes
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..model.sparse_rows import Ints, Rows, Sparse
+    from ..backends.sparse_rows import Ints, Rows, Sparse
 
 
 @dataclass(frozen=True)

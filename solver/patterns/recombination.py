@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ..backends import cpsat
-    from ..model.sparse_rows import Ints, Rows
+    from ..backends.sparse_rows import Ints, Rows
     from .column_generation import Patterns
     from .node_types import NodeTypes
     from .params import PatternParams

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
+from ..backends.sparse_rows import Rows, Sparse
 from ..bounds.lp_relaxation import linear, relaxed
-from ..model.sparse_rows import Rows, Sparse
 
 if TYPE_CHECKING:
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
+    from ..backends.sparse_rows import Bools, Ints
     from ..deadline import Deadline
-    from ..model.sparse_rows import Bools, Ints
     from .node_types import NodeType, NodeTypes
 
 

@@ -16,10 +16,10 @@ from ..patterns.recombination import Recombination
 from .params import DEFAULT
 
 if TYPE_CHECKING:
+    from ..backends.sparse_rows import Rows
     from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
-    from ..model.sparse_rows import Rows
     from ..options import SolveOptions
     from ..patterns.node_types import NodeTypes
     from .params import SearchParams

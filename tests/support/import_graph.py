@@ -156,26 +156,20 @@ def circles(arrows: Graph) -> list[set[str]]:
 
 # -- the picture --
 
-ONE_BOX = ("commands", "reports", "planners", "encoders", "simulation", "instances", "models")
-"""Top-level rooms that the picture shows as one box."""
-
 
 def box_of(module: str) -> str:
     """Return the box of a module in the picture; modules of the root are the entry."""
     top = module.partition(".")[0]
-    if top not in PACKAGES:
-        return "cli"
-    return top if top in ONE_BOX else room_of(module)
+    return top if top in PACKAGES else "cli"
 
 
 def drawn(arrows: Graph) -> Graph:
     """Return the arrows of the picture: those between boxes that no longer way says already."""
     boxes: Graph = {box_of(module): set() for module in arrows}
-    for module, targets in arrows.items():
-        boxes[box_of(module)] |= {box_of(target) for target in targets} - {box_of(module)}
-    for name in [name for name in boxes if name in PACKAGES and name not in ONE_BOX]:
-        del boxes[name]  # the package itself, which only says what it holds
-    boxes = {box: targets & boxes.keys() for box, targets in boxes.items()}
+    for module in arrows.keys() - {"__init__"}:
+        boxes[box_of(module)] |= {box_of(target) for target in arrows[module] - {"__init__"}} - {
+            box_of(module)
+        }
     return {
         box: {
             target
@@ -190,11 +184,6 @@ def picture(arrows: Graph) -> str:
     """Return the picture as Mermaid text."""
     shown = drawn(arrows)
     lines = ["```mermaid", "flowchart TD"]
-    for package in ("solver", "framework"):
-        lines.append(f"  subgraph {package}")
-        inside = sorted(box for box in shown if box.startswith(f"{package}."))
-        lines += [f"    {box}[{box.partition('.')[2]}]" for box in inside]
-        lines.append("  end")
     lines += [f"  {box} --> {target}" for box in sorted(shown) for target in sorted(shown[box])]
     return "\n".join([*lines, "```", ""])
 

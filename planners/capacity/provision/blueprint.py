@@ -19,8 +19,8 @@ from ortools.sat.python import cp_model
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
 from ....solver.backends.lexicographic import solve_lexicographic
+from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import point
-from ....solver.model.sparse_rows import rows_of
 from .node_choice import NodeChoice, row
 
 if TYPE_CHECKING:

@@ -23,8 +23,8 @@ from ....encoders.terms import Goal, Terms
 from ....framework.vocabulary import names
 from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
+from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import relaxed
-from ....solver.model.sparse_rows import rows_of
 from .master import NODES, PRICE
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from ortools.sat.python import cp_model
 
 from kubestow.encoders.linear import LOWEST, add_row
-from kubestow.solver.model.sparse_rows import rows_of
+from kubestow.solver.backends.sparse_rows import rows_of
 from kubestow.solver.model.submodel import Submodels
 
 VARIABLES = 5

@@ -19,9 +19,9 @@ from kubestow.instances.generators.generated import packing
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import solve_both
+from kubestow.solver.backends.sparse_rows import Rows, Sparse
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.model.round_model import RoundModel
-from kubestow.solver.model.sparse_rows import Rows, Sparse
 from kubestow.solver.patterns import enumeration as listing
 from kubestow.solver.patterns import slack_bounds as squeeze
 from kubestow.solver.patterns.attainment import Attainment

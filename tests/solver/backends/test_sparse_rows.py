@@ -12,8 +12,8 @@ from support.strategies import tiny
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.linear import HIGHEST, LOWEST
 from kubestow.framework.build import build_cluster
+from kubestow.solver.backends.sparse_rows import rows_of
 from kubestow.solver.model.round_model import RoundModel
-from kubestow.solver.model.sparse_rows import rows_of
 from kubestow.solver.model.submodel import Submodels
 from kubestow.solver.options import SolveOptions
 
