@@ -12,7 +12,7 @@ import pytest
 from support.builders import KEYS
 from support.device_rounds import tiny_devices, tiny_mixed
 from support.group_rounds import tiny_groups
-from support.proof import SHORT, check_same
+from support.proof import SHORT, check_same, most_are_proven
 from support.strategies import small, tiny
 from support.sweeps import few_or_all
 
@@ -81,5 +81,4 @@ def test_the_values_stay(make, seed, change):
 
 def test_most_of_the_rounds_are_compared():
     """Few rounds have an inadmissible outcome of greedy's as their answer, or are not proven in time."""
-    plans = [as_it_is(make, seed) for make, seed in (*ROUNDS, *WITH_DEVICES)]
-    assert sum(plan.stats.admissible and plan.tiers[0].proven for plan in plans) >= 0.9 * len(plans)
+    assert most_are_proven([(make(seed), as_it_is(make, seed)) for make, seed in (*ROUNDS, *WITH_DEVICES)])

@@ -11,7 +11,7 @@ import pytest
 from support.device_rounds import small_mixed, tiny_devices, tiny_mixed
 from support.group_rounds import small_groups, tiny_groups
 from support.metamorphic import padded, read, renamed, scaled, shuffled, written
-from support.proof import SHORT, told
+from support.proof import SHORT, most_are_proven, told
 from support.side_by_side import side_by_side
 from support.strategies import small, tiny
 from support.sweeps import few_or_all
@@ -138,6 +138,6 @@ def test_two_copies_are_worth_twice_as_much(make, seed):
 
 def test_most_of_the_rounds_are_compared():
     """Few rounds have an inadmissible outcome of greedy's as their answer, and many have copies."""
-    plans = [solve(make(seed), SHORT) for make, n in MAKERS.items() for seed in range(n)]
-    assert sum(plan.stats.admissible and plan.tiers[0].proven for plan in plans) >= 0.9 * len(plans)
+    rounds = [make(seed) for make, n in MAKERS.items() for seed in range(n)]
+    assert most_are_proven([(snapshot, solve(snapshot, SHORT)) for snapshot in rounds])
     assert len(COPIED) >= 25

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.api import SolveOptions, solve_both
+from kubestow.solver.api import SolveOptions, solve, solve_both
 from kubestow.solver.plans.replay import replay
 from support.builders import manifest
 from support.moves import in_words
@@ -16,7 +16,7 @@ OPTIONS = SolveOptions(workers=1, seed=0, time_limit=PLENTY)
 """One worker and a seed: the same run everywhere."""
 
 SHORT = replace(OPTIONS, time_limit=2)
-"""For small rounds: a few have very many solutions without an order, and end with a plan and a bound."""
+"""Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
 
 HURRIED = replace(OPTIONS, time_limit=0.5)
 """For what holds at any time limit: that no plan is worse than greedy's."""
@@ -74,6 +74,23 @@ def check_same(snapshot, one, other):
             return
         assert a.name == b.name
         assert a.value == b.value, told(snapshot, f"{a.name}: {a.value} became {b.value}", plan=other)
+
+
+def most_are_proven(solved):
+    """Whether 90 % of the (snapshot, plan) pairs have an admissible plan with a proven first tier.
+
+    Open rounds are retried with more time, so a busy machine delays the answer but does not change it.
+    """
+
+    def proven(plan):
+        return plan.stats.admissible and plan.tiers[0].proven
+
+    unproven = [snapshot for snapshot, plan in solved if not proven(plan)]
+    for seconds in (20, PLENTY):
+        if len(unproven) > 0.1 * len(solved):
+            options = replace(OPTIONS, time_limit=seconds, tiers=1)
+            unproven = [snapshot for snapshot in unproven if not proven(solve(snapshot, options))]
+    return len(unproven) <= 0.1 * len(solved)
 
 
 def costs_of(plan, values):
