@@ -106,6 +106,15 @@ def answer(objects, offered, **more):
             id="nodes of a group with a least number stay",
         ),
         pytest.param(
+            [stands("a", "one", cpu="1"), stands("b", "one", cpu="1"), ONE.on("a"), ONE.named("q").on("b")],
+            [of("one", "1", 10), of("big", "4", 12), of("tiny", "100m", 1, min=3)],
+            15,
+            4,
+            {"a", "b"},
+            2,
+            id="a group's minimum exceeds the number of pods",
+        ),
+        pytest.param(
             [stands("a", "large"), stands("b", "other"), ONE.on("a")],
             [LARGE],
             0,
