@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     Floats = NDArray[np.float64]
     Entries = tuple[ArrayLike, ArrayLike]
-    """Row indices and a column's coefficients in them; either may be a scalar."""
+    """Row indices and a column's coefficients in them; two scalars, or two arrays of equal length."""
 
 # Non-zeros above which the first-order method (PDLP) is faster than the simplex method (GLOP).
 LARGE = 1_000_000
@@ -61,12 +61,13 @@ class LinearProgram:
     def add_variable(self, cost: float, *entries: Entries, lower: float = 0, upper: float = math.inf) -> int:
         """Add a variable and return its index."""
         variable = self._model.add_variable(lb=float(lower), ub=float(upper))
-        self._model.objective.set_linear_coefficient(variable, float(cost))
-        for entry in entries:
-            rows, coefficients = np.broadcast_arrays(*entry)
-            nonzero = coefficients != 0
-            for row, coefficient in zip(rows[nonzero].tolist(), coefficients[nonzero].tolist(), strict=True):
-                self.rows[row].set_coefficient(variable, float(coefficient))
+        if cost:
+            self._model.objective.set_linear_coefficient(variable, float(cost))
+        for rows, coefficients in entries:
+            indices, amounts = np.asarray(rows).ravel(), np.asarray(coefficients, dtype=float).ravel()
+            (nonzero,) = amounts.nonzero()
+            for row, amount in zip(indices[nonzero].tolist(), amounts[nonzero].tolist(), strict=True):
+                self.rows[row].set_coefficient(variable, amount)
         self.variables.append(variable)
         return len(self.variables) - 1
 
