@@ -229,6 +229,8 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
+    "solver.departures.master:MasterSolution": "solver.colgen.master:MasterSolution",
+    "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LinearSolution",
     "api.rounds:simulate": "api.simulations:simulate",
     "encoders.dra.problem:Kind": "DeviceKind",
     "framework.hints.base:Answer": "QueueingHint",
