@@ -154,6 +154,8 @@ def _gates(section: Section) -> Mapping[str, bool]:
 
 
 def _seconds(value: Any) -> float:
+    if isinstance(value, str) and value.replace(".", "", 1).isdecimal():
+        value = float(value)  # `plain` turns YAML floats into text, for versions such as 1.30
     if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 < value < 1e12:
         raise ValueError(f"must be a positive number of seconds, not {value!r}")
     return float(value)

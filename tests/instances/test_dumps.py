@@ -184,6 +184,7 @@ def test_openb_as_spreadsheets_save_it(delimiter, encoding):
         tables = [(name, save((DATA / "openb" / name).read_text())) for name in ("nodes.csv", "pods.csv")]
         return openb_objects(*tables, OpenbOptions())
 
+    assert read(lambda text: text.replace("000,", "000.0,").encode()) == read(str.encode)
     assert read(lambda text: f"sep=,\n{text},,\n".replace(",", delimiter).encode(encoding)) == read(
         str.encode
     )
