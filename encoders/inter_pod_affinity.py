@@ -34,6 +34,7 @@ from ..framework.rules.affinity import (
     required_affinity,
     required_anti_affinity,
 )
+from ..framework.rules.affinity_groups import term_groups
 from ..framework.vocabulary import names
 from .cliques import cliques
 from .family import Family, Relation, Tie
@@ -128,26 +129,20 @@ def _running_repel_newcomers(ctx: Context) -> None:
     problem = ctx.problem
     cluster = problem.cluster
     asking = problem.asking(name, problem.classes)
-    carriers: dict[int, list[int]] = {}
-    for p in problem.fixed_pods:
-        carriers.setdefault(cluster.pods[p].cls, []).append(p)
-    for pods in carriers.values():
-        for term in required_anti_affinity(cluster, pods[0]):
-            at = np.unique(problem.state.node_of[pods])
-            for cls in asking:
-                if matches_existing(cluster, term, cls.pod):
-                    ids = cluster.domains(term.topology_key).ids
-                    taken = [d for d in np.unique(ids[at]) if d >= 0]
-                    _forbid(ctx, cls, np.isin(ids, taken))
-    for v in problem.victims:
-        for term in required_anti_affinity(cluster, v.pod):
-            ids = cluster.domains(term.topology_key).ids
-            if ids[v.node] < 0:
-                continue
-            nodes = np.asarray(ids == ids[v.node])
-            for cls in asking:
-                if matches_existing(cluster, term, cls.pod):
-                    _all_leave_first(ctx, cls, nodes, [v])
+    victims = _repelling_victims(problem)
+    for group in term_groups(cluster, "required_anti_affinity"):
+        repelled = [c for c in asking if matches_existing(cluster, group.term, c.pod)]
+        if not repelled:
+            continue
+        ids = cluster.domains(group.term.topology_key).ids
+        fixed = problem.state.counts(group.carriers).copy()
+        for v in victims.get(group.term, ()):
+            fixed[v.node] -= v.size
+        for cls in repelled:
+            _forbid(ctx, cls, np.isin(ids, ids[fixed > 0]) & (ids >= 0))
+            for v in victims.get(group.term, ()):
+                if ids[v.node] >= 0:
+                    _all_leave_first(ctx, cls, np.asarray(ids == ids[v.node]), [v])
 
 
 def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
@@ -232,11 +227,20 @@ def ties(problem: Problem) -> Iterator[Tie]:
     for cls in problem.classes:
         attracting = required_affinity(cluster, cls.pod)
         if attracting:
-            yield _tie(problem, partial(matches_all, cluster, attracting), [cls])
+            yield _tie(problem, partial(matches_all, cluster, attracting), attracting[0], [cls])
     yield from ties_of(problem, required_anti_affinity)
+    for term, victims in _repelling_victims(problem).items():
+        if repelled := problem.select(partial(matches_existing, cluster, term), among=term.selector).classes:
+            yield Tie(repelled, victims)
+
+
+def _repelling_victims(problem: Problem) -> dict[AffinityTerm, list[VictimClass]]:
+    """Group the possible victims by their required anti-affinity terms."""
+    found: dict[AffinityTerm, list[VictimClass]] = {}
     for victim in problem.victims:
-        for term in required_anti_affinity(cluster, victim.pod):
-            yield _tie(problem, partial(matches_existing, cluster, term), victims=[victim])
+        for term in required_anti_affinity(problem.cluster, victim.pod):
+            found.setdefault(term, []).append(victim)
+    return found
 
 
 def ties_of(problem: Problem, terms_of: Callable[[Cluster, int], Sequence[AffinityTerm]]) -> Iterator[Tie]:
@@ -244,37 +248,44 @@ def ties_of(problem: Problem, terms_of: Callable[[Cluster, int], Sequence[Affini
 
     Upstream resolves a term's namespaces in two ways, for an incoming pod and for an existing one.
     """
+    carriers: dict[AffinityTerm, list[PodClass]] = {}
     for cls in problem.classes:
         for term in terms_of(problem.cluster, cls.pod):
-            yield _tie(problem, partial(matches_incoming, problem.cluster, term), [cls])
-            yield _tie(problem, partial(matches_existing, problem.cluster, term), [cls])
+            carriers.setdefault(term, []).append(cls)
+    for term, classes in carriers.items():
+        yield _tie(problem, partial(matches_incoming, problem.cluster, term), term, classes)
+        yield _tie(problem, partial(matches_existing, problem.cluster, term), term, classes)
 
 
 def _tie(
-    problem: Problem,
-    matches: Callable[[int], bool],
-    classes: Sequence[PodClass] = (),
-    victims: Sequence[VictimClass] = (),
+    problem: Problem, matches: Callable[[int], bool], term: AffinityTerm, classes: Sequence[PodClass]
 ) -> Tie:
-    found = problem.select(problem.by_labels(matches))
-    return Tie([*found.classes, *classes], [*found.victims, *victims])
+    found = problem.select(matches, among=term.selector)
+    return Tie([*found.classes, *classes], found.victims)
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate carriers of affinity to the pods that match it, and pairs that repel in one order only."""
     cluster = problem.cluster
-    repelling = [c for c in problem.classes if required_anti_affinity(cluster, c.pod)]
+    neighbours = _repelling_pairs(problem)
     for cls in problem.classes:
         terms = required_affinity(cluster, cls.pod)
         if terms and problem.asking(name, [cls]):
             ask = problem.by_labels(partial(matches_all, cluster, terms))
             victims = [v for v in problem.victims if ask(v.pod)]
             yield Relation(cls, [c for c in problem.classes if ask(c.pod)], victims, supporting=True)
-        # two classes without a term of their own never repel each other
-        others = problem.classes if cls in repelling else repelling
-        lopsided = [c for c in others if _one_way(cluster, cls.pod, c.pod)]
+        lopsided = [c for c in neighbours.get(cls, ()) if _one_way(cluster, cls.pod, c.pod)]
         if lopsided:
             yield Relation(cls, lopsided)
+
+
+def _repelling_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
+    """Return, for each class, the classes that may repel it or that it may repel."""
+    found: dict[PodClass, dict[PodClass, None]] = {}
+    for tie in ties_of(problem, required_anti_affinity):
+        for cls in tie.classes:
+            found.setdefault(cls, {}).update(dict.fromkeys(tie.classes))
+    return found
 
 
 def _one_way(cluster: Cluster, a: int, b: int) -> bool:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ..framework.rules.budgets import Budget
     from ..framework.state.state import State
     from ..framework.vocabulary.arrays import Bools, Ints
+    from ..models.kubernetes.label_selectors import CompiledSelector
     from .dra.problem import DeviceProblem
     from .mobility import Mobility
 
@@ -121,8 +122,7 @@ class Problem:
     ----------
     optional : frozenset of int
         Nodes that are there only where the solution buys them (`planners/capacity/provision`). Nothing runs
-        on one but
-        its DaemonSets' pods.
+        on one but its DaemonSets' pods.
     """
 
     cluster: Cluster
@@ -218,12 +218,19 @@ class Problem:
 
         return ask
 
-    def select(self, ask: Callable[[int], bool], *, terminating: bool = True) -> Matching:
+    def select(
+        self, ask: Callable[[int], bool], *, terminating: bool = True, among: CompiledSelector | None = None
+    ) -> Matching:
         """Evaluate a relation that depends only on namespace and labels, once for each set of labels.
 
         With ``terminating=False`` pods that terminate in the input are left out, as topology spread has it.
+        `among` is a selector that every related pod matches; its index spares looking at the other pods.
         """
-        found = [group for group in self._by_label_class if ask(group.pod)]
+        groups = self._by_label_class
+        labels = (
+            groups if among is None else np.flatnonzero(self.cluster.units.label_mask(None, among)).tolist()
+        )
+        found = [groups[k] for k in labels if k in groups and ask(groups[k].pod)]
         fixed = np.zeros(self.cluster.n_nodes, dtype=np.int64)
         for group in found:
             for node in (*group.staying_at, *(group.terminating_at if terminating else ())):
@@ -236,7 +243,7 @@ class Problem:
         )
 
     @cached_property
-    def _by_label_class(self) -> tuple[_LabelGroup, ...]:
+    def _by_label_class(self) -> dict[int, _LabelGroup]:
         pods, node_of = self.cluster.pods, self.state.node_of
         groups: dict[int, _LabelGroup] = {}
 
@@ -253,7 +260,7 @@ class Problem:
             group_of(v.pod).victims.append(v)
         for c in self.classes:
             group_of(c.pod).classes.append(c)
-        return tuple(groups.values())
+        return groups
 
 
 @dataclass(eq=False)

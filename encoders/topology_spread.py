@@ -211,7 +211,7 @@ def _gather(
                 eligible=eligible,
                 domains=(*there.tolist(), *others.tolist()),
                 certain=len(there),
-                matching=problem.select(ask, terminating=False),
+                matching=problem.select(ask, terminating=False, among=constraint.selector),
             )
         )
     return tuple(groups)
@@ -309,7 +309,9 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate each carrier of a hard constraint to what it counts."""
     for cls in problem.classes:
         for constraint in hard_constraints(problem.cluster, cls.pod):
-            counted = problem.select(partial(spread_matches, problem.cluster, constraint, cls.pod))
+            counted = problem.select(
+                partial(spread_matches, problem.cluster, constraint, cls.pod), among=constraint.selector
+            )
             yield Relation(cls, counted.classes, counted.victims)
 
 

@@ -66,7 +66,7 @@ def own_moves(problem: Problem, cls: PodClass) -> bool:
 def _looks(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
     """Yield for each claim whether its devices depend on the order."""
     seen: set[tuple[int, int]] = set()
-    for cls in problem.classes:
+    for cls in (c for c in problem.classes if devices.index.needs_devices(c.pod)):
         for node in np.flatnonzero(cls.mask).tolist():
             view = id(devices.index.inventory.view(node))
             for spec in devices.private_specs(cls.pod, node):

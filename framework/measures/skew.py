@@ -13,7 +13,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
-from ..rules.spread import SpreadConstraint, eligible_nodes, group_key, requires_all_keys, spread_matches
+from ..rules.spread import (
+    SpreadConstraint,
+    count_matcher,
+    eligible_nodes,
+    group_key,
+    requires_all_keys,
+    spread_matches,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -41,17 +48,9 @@ def domain_counts(cluster: Cluster, state: State, pod: int, constraint: SpreadCo
     domain_of = cluster.domains(constraint.topology_key).ids
     eligible = eligible_nodes(cluster, pod, constraint) & (domain_of >= 0)
     counts = dict.fromkeys(np.unique(domain_of[eligible]).tolist(), 0)
-    verdict: dict[int, bool] = {}
-    placed = np.flatnonzero((state.node_of >= 0) & ~state.terminating)
-    for j in placed.tolist():
-        node = int(state.node_of[j])
-        if not eligible[node]:
-            continue
-        label_class = cluster.pods[j].label_cls
-        if label_class not in verdict:
-            verdict[label_class] = spread_matches(cluster, constraint, pod, j)
-        if verdict[label_class]:
-            counts[int(domain_of[node])] += 1
+    if (matcher := count_matcher(cluster, constraint)) is not None:
+        totals = np.bincount(domain_of[eligible], state.counts(matcher, alive=True)[eligible])
+        counts = {domain: int(totals[domain]) for domain in counts}
     few = len(counts) < constraint.min_domains
     minimum = 0 if few or not counts else min(counts.values())
     return DomainCounts(counts=counts, minimum=minimum, domain_of=domain_of)

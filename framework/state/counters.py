@@ -30,12 +30,13 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_concerned", "_kept", "_n_nodes", "_unit_of")
+    __slots__ = ("_concerned", "_kept", "_keys", "_n_nodes", "_unit_of")
 
     def __init__(self, unit_of: Ints, n_nodes: int) -> None:
         self._unit_of = unit_of
         self._n_nodes = n_nodes
         self._kept: dict[_Key, tuple[Matcher, Ints]] = {}
+        self._keys: dict[int, tuple[_Key, ...]] = {}  # by count class, the counters that it matters to
         self._concerned: dict[tuple[int, bool], tuple[tuple[Ints, Sequence[int] | None, int], ...]] = {}
 
     def get(
@@ -66,13 +67,15 @@ class Counters:
         found = self._kept.get(key)
         if found is None:
             here = node_of >= 0 if terminating is None else (node_of >= 0) & ~terminating
-            pods = np.flatnonzero(here)
+            pods = np.flatnonzero(here & (matcher.weights != 0)[self._unit_of[: len(here)]])
             weights = matcher.weights[self._unit_of[pods]]
             counts = np.bincount(node_of[pods], weights=weights, minlength=self._n_nodes)
             if bins is not None:
                 counts = np.bincount(bins.of, weights=counts, minlength=bins.size + 1)
             found = self._kept[key] = (matcher, counts.astype(np.int64))
-            self._concerned.clear()
+            for unit in np.flatnonzero(matcher.weights).tolist():
+                self._keys[unit] = (*self._keys.get(unit, ()), key)
+                self._concerned.pop((unit, key[1]), None)
         return found[1]
 
     def change(self, unit: int, n: int, by: int, *, alive: bool) -> None:
@@ -88,10 +91,10 @@ class Counters:
         """
         concerned = self._concerned.get((unit, alive))
         if concerned is None:
+            kept = ((key[2], *self._kept[key]) for key in self._keys.get(unit, ()) if key[1] == alive)
             concerned = self._concerned[unit, alive] = tuple(
                 (counts, None if bins is None else bins.of, int(matcher.weights[unit]))
-                for (_, only_alive, bins), (matcher, counts) in self._kept.items()
-                if only_alive == alive and matcher.weights[unit]
+                for bins, matcher, counts in kept
             )
         for counts, place, weight in concerned:
             counts[n if place is None else place[n]] += by * weight
@@ -104,4 +107,5 @@ class Counters:
         """Return independent counters."""
         other = type(self)(self._unit_of, self._n_nodes)
         other._kept = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._kept.items()}  # noqa: SLF001
+        other._keys = dict(self._keys)  # noqa: SLF001
         return other

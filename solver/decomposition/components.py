@@ -23,7 +23,7 @@ import numpy as np
 
 from ...encoders import ENCODERS, PREFERENCES
 from ...encoders.family import Tie
-from ..ordering.components import Relations
+from ..ordering.components import relations_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -129,7 +129,7 @@ def _ties(problem: Problem, prefer: str) -> Iterator[Tie]:
         yield from family.ties(problem)
     if prefer in PREFERENCES:
         yield from PREFERENCES[prefer].ties(problem)
-    for component in Relations(problem).components:
+    for component in relations_of(problem).components:
         yield Tie(
             [problem.classes[c] for c in component.classes],
             [problem.victims[v] for v in component.victims],

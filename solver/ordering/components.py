@@ -80,6 +80,8 @@ def _is_heedless(problem: Problem, cls: PodClass) -> bool:
 
     Such a class is bound after them.
     """
+    if len(problem.cluster.profiles) == 1:
+        return False
     profile = problem.cluster.profile(cls.pod)
     others = [c for c in problem.classes if problem.cluster.profile(c.pod) is not profile]
     return bool(others) and any(family.heedless(problem, cls, others) for family in ENCODERS)
