@@ -170,7 +170,7 @@ class Neighbourhoods:
     def _domain(self, size: int) -> Ints:
         ids = self._domains[int(self._random.integers(len(self._domains)))]
         here = ids[self.variable_index.nodes]
-        domain = self._random.choice(np.unique(here[here >= 0]))
+        domain = self._random.choice(self._reached(ids))
         return self._some(self.variable_index.nodes[here == domain], size)
 
     def _group(self, size: int) -> Ints:
@@ -180,8 +180,7 @@ class Neighbourhoods:
         pool = lacking if lacking and self._random.random() < self.params.group_preference else every
         _, ids = self._groups[pool[int(self._random.integers(len(pool)))]]
         here = ids[self.variable_index.nodes]
-        domains = np.unique(here[here >= 0])
-        chosen = self._some(domains, 1 + int(self._random.integers(2)))
+        chosen = self._some(self._reached(ids), 1 + int(self._random.integers(2)))
         return self.variable_index.nodes[np.isin(here, chosen)][: self.params.max_size]
 
     def _lacking(self) -> int | None:
@@ -215,9 +214,12 @@ class Neighbourhoods:
         keys = {c.topology_key for cls in problem.classes for c in hard_constraints(cluster, cls.pod)}
         keys |= {key for group in groups(cluster) for key in group.topology_keys}
         found = [np.asarray(cluster.domains(key).ids, dtype=np.int64) for key in sorted(keys)]
-        return [
-            ids for ids in found if 1 < len(np.unique(ids[ids >= 0])) < len(self.variable_index.nodes) / 2
-        ]
+        return [ids for ids in found if 1 < len(self._reached(ids)) < len(self.variable_index.nodes) / 2]
+
+    def _reached(self, ids: Ints) -> Ints:
+        """Return the domains that contain a node of the model."""
+        here = ids[self.variable_index.nodes]
+        return np.unique(here[here >= 0])
 
     def _group_domains(self) -> list[tuple[Ints, Ints]]:
         """Classes of each group that has pending pods and a topology key, and the domains by node."""
@@ -228,5 +230,6 @@ class Neighbourhoods:
             classes = sorted({class_of[i] for i in group.pending if i in class_of})
             for key in group.topology_keys if classes else ():
                 ids = np.asarray(problem.cluster.domains(key).ids, dtype=np.int64)
-                found.append((np.array(classes, dtype=np.int64), ids))
+                if len(self._reached(ids)):
+                    found.append((np.array(classes, dtype=np.int64), ids))
         return found

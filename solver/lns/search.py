@@ -2,8 +2,8 @@
 
 A step frees the counts and evictions on some nodes (`solver.lns.neighbourhoods`) and all other variables that
 depend on them through rows, so every constraint family stays exact. CP-SAT searches the submodel
-(`solver.model.submodel`); its solution is accepted if all rows hold and no tier searched for is worse. Steps
-run in parallel threads, each with one worker of CP-SAT; where the plan changed during a step, the solution is
+(`solver.model.submodel`); its solution is accepted if all rows hold and the objective vector is no worse.
+Steps run in parallel threads, each with one CP-SAT worker; if the plan changed during a step, the solution is
 checked against all rows that it touches. From time to time the patterns of past solutions are recombined
 (`solver.patterns.recombination`).
 """
@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ...models.tiers import OF_LEVEL
 from ..backends import cpsat
 from ..backends.sparse_rows import Sparse, entries, extremes
 from ..model.round_model import Completion
@@ -97,9 +98,11 @@ class LargeNeighbourhoodSearch:
         counts: Mapping[tuple[int, int], int],
         leaving: Mapping[int, int],
         seconds: float,
+        vector: Sequence[str] = (),
     ) -> bool:
         """Begin at a plan, to improve neighbouring tiers (`weights` must be in range).
 
+        A step is accepted only if it leaves the tiers of `vector` lexicographically no worse.
         Returns whether the plan's other variables could be completed in time.
         """
         model = self._model
@@ -110,6 +113,9 @@ class LargeNeighbourhoodSearch:
             self._hanging = _columns(self._rows, ~self._decisive)
             self._home = self._homes(self._rows)
         self._cost = model.sum_of(names)
+        self._tiers = np.array([model.cost(name) for name in vector or names if name in model.goals])
+        below = list(vector)[list(vector).index(names[-1]) + 1 :] if vector and names else []
+        self._below = [model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)]
         if model.complete(counts, leaving, names, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
@@ -185,7 +191,7 @@ class LargeNeighbourhoodSearch:
 
     def _step(self, operator: NeighbourhoodOperator, submodel: Submodel, seconds: float) -> _Step:
         base = self._submodels.x[submodel.variables]
-        submodel.aim(self._cost)
+        submodel.aim(self._objective(submodel))
         if self._steps % self._params.unhinted_every:
             submodel.model.proto.solution_hint.vars.extend(range(len(base)))
             submodel.model.proto.solution_hint.values.extend(base.tolist())
@@ -194,6 +200,24 @@ class LargeNeighbourhoodSearch:
         solver.parameters.linearization_level = 2
         solver.parameters.random_seed = (self._options.seed + self._steps) % 2**31
         return _Step(operator, submodel, base, solver)
+
+    def _objective(self, submodel: Submodel) -> Ints:
+        """Return the cost of the tiers being searched, with the tiers below as a tie-break."""
+        if not self._below:
+            return self._cost
+        variables, span = submodel.variables, submodel.high - submodel.low
+        ties = np.sum([rank * cost[variables] for rank, cost in enumerate(reversed(self._below), 1)], axis=0)
+        scale = int(np.abs(ties) @ span) + 1
+        if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
+            return self._cost
+        objective = np.zeros_like(self._cost)
+        objective[variables] = scale * self._cost[variables] + ties
+        return objective
+
+    def _worsens(self, variables: Ints, change: Ints) -> bool:
+        """Whether a change makes the objective vector lexicographically worse."""
+        deltas = (int(cost[variables] @ change) for cost in self._tiers)
+        return next(filter(None, deltas), 0) > 0
 
     def free(self, nodes: Ints) -> Ints:
         """Counts and evictions on nodes, and the variables that depend on them, the nearest first.
@@ -235,7 +259,8 @@ class LargeNeighbourhoodSearch:
             changed = np.flatnonzero(found != step.base)
             variables = step.submodel.variables[changed]
             better = int(self._cost[variables] @ (found - step.base)[changed])
-            if len(changed) and better <= 0 and (self.point[variables] == step.base[changed]).all():
+            worse = self._worsens(variables, (found - step.base)[changed])
+            if len(changed) and not worse and (self.point[variables] == step.base[changed]).all():
                 rows = self._submodels.move(variables, found[changed])
                 if len(self._submodels.broken(rows)):
                     self._submodels.move(variables, step.base[changed])

@@ -26,7 +26,7 @@ def improve(run: TierRun, until: Deadline, stall_limit: float = math.inf) -> Non
     goals = [n for n in run.group if n in state.model.goals]
     while not until.expired and run.open():
         plan = counted(state.problem, state.incumbent.best)
-        if not state.lns.start(goals, *plan, until.remaining):
+        if not state.lns.start(goals, *plan, until.remaining, list(state.incumbent.valuation.by_name())):
             return
         if not _follow(run, until, stall_limit):
             return

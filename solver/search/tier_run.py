@@ -47,6 +47,8 @@ class TierRun:
         group = together(state.model.goals, names[k:], apart=large)
         # tiers below that are closed already need no time
         last = all(state.closed(name) for name in names[k + len(group) :])
+        # in a large model, placing more pods may add evictions and so open them again
+        last &= not (large and state.problem.victims and state.incumbent.valuation.tiers[k].sense == "max")
         return cls(state, group, names[: k + len(group)], _until(state, last=last), large)
 
     @classmethod
