@@ -1,0 +1,149 @@
+"""Everything that a node has a countable amount of: resources, pod slots, attached volumes and devices.
+
+Every admissible plan satisfies, for each dimension d and node n,
+
+    Σ_c demand[c, d]·placed[c, n] − Σ_{v on n} release[v, d]·evicted[v] <= max(free[d, n], 0)
+
+Demands that cannot be counted (shared volumes, shared devices, alternatives) are left out, and releases are
+rounded up, so the rows are a relaxation whatever else constrains the round.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from ...framework.vocabulary import names
+from ...framework.volumes.attachments import UNLIMITED, attachments_of
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterator, Sequence
+
+    from ...encoders.dra.problem import DeviceProblem
+    from ...encoders.problem import PodClass, Problem
+    from ...framework.dra.claims import Want
+    from ...framework.vocabulary.arrays import Ints
+
+
+@dataclass(frozen=True)
+class Capacities:
+    """The dimensions that can bind.
+
+    Attributes
+    ----------
+    free : int64[D, N]
+    demand : int64[C, D]
+    release : int64[V, D]
+    uncounted : frozenset of int
+        Classes with device requests that no dimension describes.
+    """
+
+    free: Ints
+    demand: Ints
+    release: Ints
+    uncounted: frozenset[int]
+
+
+class _Dimension(NamedTuple):
+    free: Ints
+    demand: Sequence[int]
+    release: Sequence[int]
+
+
+def capacities_of(problem: Problem) -> Capacities:
+    """Return the capacities of a problem whose amounts fit in 64 bits."""
+    return problem.memo("capacities", lambda: _build(problem))
+
+
+def _build(problem: Problem) -> Capacities:
+    uncounted: set[int] = set()
+    found = [*_resources(problem), *_volumes(problem)]
+    if problem.devices is not None:
+        found += _devices(problem, problem.devices, uncounted)
+    sizes = [cls.size for cls in problem.classes]
+    totals = [int(np.dot(sizes, dimension.demand)) for dimension in found]
+    kept = [(d, total) for d, total in zip(found, totals, strict=True) if total and (d.free < total).any()]
+
+    def table(rows: Sequence[Sequence[int] | Ints], width: int) -> Ints:
+        return np.array(rows, dtype=np.int64).reshape(len(kept), width)
+
+    return Capacities(
+        free=table([np.minimum(d.free, total) for d, total in kept], problem.cluster.n_nodes),
+        demand=table([d.demand for d, _ in kept], len(sizes)).T,
+        release=table([d.release for d, _ in kept], len(problem.victims)).T,
+        uncounted=frozenset(uncounted),
+    )
+
+
+def _resources(problem: Problem) -> Iterator[_Dimension]:
+    usage = problem.cluster.usage[[v.pod for v in problem.victims]]
+    for r, free in enumerate(problem.free_now):
+        demand = [0 if r in c.served and c.served[r].any() else int(c.request[r]) for c in problem.classes]
+        yield _Dimension(free, demand, usage[:, r].tolist())
+    yield _Dimension(problem.slots_now, [int(c.bounded) for c in problem.classes], [1] * len(problem.victims))
+
+
+def _volumes(problem: Problem) -> Iterator[_Dimension]:
+    if problem.state.volumes is None:
+        return
+    attachments = attachments_of(problem.cluster)
+    for driver, limits in attachments.limits.items():
+        demand = [0] * len(problem.classes)
+        for cls in problem.asking(names.NODE_VOLUME_LIMITS, problem.classes):
+            for own_driver, plugin, count in attachments.brought(cls.pod).own:
+                if own_driver == driver and attachments.counts(plugin).all():
+                    demand[cls.index] += count
+        if any(demand):
+            free = np.where(limits == UNLIMITED, 2**62, limits - problem.state.volumes.counts[driver])
+            release = [sum(a.driver == driver for a in attachments.of(v.pod)) for v in problem.victims]
+            yield _Dimension(free, demand, release)
+
+
+def _wants(devices: DeviceProblem, cls: PodClass) -> tuple[list[Want], bool]:
+    """Return the private requests for a fixed number of devices, and whether the class has no others."""
+    keys = devices.private.get(cls.pod, ())
+    requests = [request for key in keys for request in devices.spec(key).requests]
+    exact = [r.wants[0] for r in requests if len(r.wants) == 1]
+    wants = [w for w in exact if w.selection is not None and not (w.all_devices or w.admin)]
+    claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
+    return wants, len(wants) == len(requests) and len(keys) == len(claims) and not cls.served
+
+
+def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> Iterator[_Dimension]:
+    """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects."""
+    selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
+    wanted: dict[frozenset[tuple[int, int]], Counter[int]] = {}
+    uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.wide}
+    for cls in problem.asking(names.DYNAMIC_RESOURCES, problem.classes):
+        wants, complete = _wants(devices, cls)
+        if not complete:
+            uncounted.add(cls.index)
+        for want in wants:
+            if (key := id(want.selection)) not in selected:
+                nodes = range(problem.cluster.n_nodes)
+                selected[key] = frozenset(
+                    (n, devices.kind(d).index) for n in nodes for d in devices.matching(want, n)
+                )
+            wanted.setdefault(selected[key], Counter())[cls.index] += want.count
+    victim_of = {pod: v for v in problem.victims for pod in v.pods}
+    for pairs, counts in wanted.items():
+        if any(k in uncountable for _, k in pairs):
+            uncounted.update(counts)
+            continue
+        free, release = np.zeros(problem.cluster.n_nodes, dtype=np.int64), [0] * len(problem.victims)
+        for node, k in pairs:
+            kind = devices.kinds[k]
+            holders = [
+                i
+                for i in devices.claims.reserved.get(kind.holder or "", ())
+                if isinstance(i, int) and problem.cluster.pods[i].initial_node == node
+            ]
+            if not holders:
+                free[node] += len(kind.devices) * (problem.mobility is not None or devices.may_be_free(kind))
+            elif all(i in victim_of for i in holders):
+                release[victim_of[min(holders)].index] += len(kind.devices)
+        within = sum((others for subset, others in wanted.items() if subset <= pairs), Counter[int]())
+        yield _Dimension(free, [within[c.index] for c in problem.classes], release)

@@ -1,0 +1,240 @@
+"""A linear relaxation over node pools, which bounds the tiers of placements, violations and evictions.
+
+A pool is a set of nodes that the same classes may use and that share their spread domains. Variables count
+the placed pods of each class and the victims of each group in each pool. Rows state:
+
+- the capacities (`solver.bounds.capacities`) summed over a pool, and cuts for large pods (`rounding_cuts`);
+- PodDisruptionBudgets and the limits on evictions;
+- one pod for each domain of a self-anti-affinity term;
+- the necessary condition of topology spread (`encoders.topology_spread`), without its enforcement literal.
+
+All other constraints are dropped, which keeps the bounds valid. Bounds are computed from the dual values with
+safe rounding, so they do not depend on the LP solver's tolerances.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from ...encoders.eviction import breakable
+from ...encoders.topology_spread import spread_groups
+from ...framework.rules.affinity import matches_incoming, required_anti_affinity
+from ...framework.rules.groups import group_of
+from ...framework.rules.spread import hard_constraints
+from ...framework.vocabulary import names
+from ...models import tiers
+from .capacities import capacities_of
+from .integer_program import IntegerProgram, Row
+from .rounding_cuts import RoundingCuts
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable, Sequence
+
+    from ...encoders.problem import PodClass, Problem, VictimClass
+    from ...encoders.topology_spread import SpreadGroup
+    from ...framework.index.affinity import AffinityTerm
+    from ...framework.vocabulary.arrays import Ints
+    from ..deadline import Deadline
+    from .safe_bounds import Floats
+
+_MOST_POOLS: Final = 32
+_CUT_ROUNDS: Final = 6
+# Rounds times variables beyond which a round of cuts that gains nothing is the last.
+_FEW: Final = 6_000
+
+
+class Selection(NamedTuple):
+    """A solution of the relaxation: placed pods by class, and evictions among interchangeable victims."""
+
+    placed: Sequence[float]
+    evicted: Sequence[tuple[Sequence[VictimClass], float]]
+
+
+def node_pools(problem: Problem) -> Ints:
+    """Number the pools; int64[N]. Distinctions that concern most pods are made first."""
+    concerned: Counter[bytes] = Counter()
+    for cls in problem.classes:
+        concerned[cls.mask.astype(np.int32).tobytes()] += cls.size
+    for group in spread_groups(problem, hard_constraints):
+        concerned[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
+    pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
+    for division, _ in concerned.most_common():
+        labels = np.frombuffer(division, dtype=np.int32).astype(np.int64)
+        distinct, finer = np.unique(labels * _MOST_POOLS + pools, return_inverse=True)
+        if len(distinct) <= _MOST_POOLS:
+            pools = finer.astype(np.int64)
+    return pools
+
+
+class PoolRelaxation:
+    """The relaxation of one problem whose amounts fit in 64 bits."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        self._program = IntegerProgram()
+        self._pools = node_pools(problem)
+        self._costs: dict[str, Counter[int]] = defaultdict(Counter)
+        self._placed = [self._add_class(cls) for cls in problem.classes]
+        self._groups: dict[int, list[VictimClass]] = {}
+        self._evicted = np.zeros(len(problem.victims), dtype=np.int64)
+        self._add_victims()
+        self._add_anti_affinity()
+        for group in spread_groups(problem, hard_constraints):
+            self._add_spread(group)
+        self._cuts = RoundingCuts(problem, self._pools, self._placed, self._evicted)
+        self._program.rows += self._cuts.capacity_rows()
+        self._maximised = {tiers.KEPT, *map(tiers.scheduled, problem.levels)}
+        self._values: Floats | None = None
+        self._known: dict[Hashable, tuple[int, Floats | None]] = {}
+
+    def bound(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
+        """Bound a tier over the plans that are no worse than the `held` values; None if there is no bound."""
+        if name not in self._costs:
+            return None
+        if (name, *held) not in self._known and (cost := self._least(name, held, deadline)) is not None:
+            self._known[name, *held] = cost, self._values
+        if (name, *held) not in self._known:
+            return None
+        cost, self._values = self._known[name, *held]
+        return -cost if name in self._maximised else max(cost, 0)
+
+    def selection(self) -> Selection | None:
+        """Return the solution behind the last bound."""
+        if (values := self._values) is None:
+            return None
+        placed = [float(values[list(variables.values())].sum()) for variables in self._placed]
+        return Selection(placed, [(victims, float(values[x])) for x, victims in self._groups.items()])
+
+    def _least(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
+        rows = [Row(self._costs[n], -v if n in self._maximised else v) for n, v in held if n in self._costs]
+        zero = {
+            x for row in rows if row.limit == 0 and min(row.terms.values(), default=0) > 0 for x in row.terms
+        }
+        best = None
+        for round_ in range(_CUT_ROUNDS):
+            found = None if deadline.expired else self._program.minimise(self._costs[name], rows, deadline)
+            if found is None:
+                break
+            stalled = best is not None and found.bound <= best and round_ * len(self._program.upper) > _FEW
+            best = found.bound if best is None else max(best, found.bound)
+            if found.values is None:
+                break
+            self._values = found.values
+            if stalled or not (cuts := self._cuts.violated(found.values, zero)):
+                break
+            rows += cuts
+        return best
+
+    def _add_class(self, cls: PodClass) -> dict[int, int]:
+        """Add the class's variable for each pool that it may use."""
+        cluster = self._problem.cluster
+        group = group_of(cluster, cls.pod)
+        limits = np.bincount(self._pools, cls.limit) if group is None or group.waits is None else ()
+        found = {p: self._program.variable(min(cls.size, int(most))) for p, most in enumerate(limits) if most}
+        if len(found) > 1:
+            self._program.rows.append(Row(dict.fromkeys(found.values(), 1), cls.size))
+        for name in (tiers.scheduled(cls.priority), *([tiers.KEPT] if cls.pod in cluster.kept else [])):
+            self._costs[name].subtract(found.values())
+        return found
+
+    def _add_victims(self) -> None:
+        problem, program = self._problem, self._program
+        binding = {budget.index for budget, _ in breakable(problem)}
+        spread = {v.index for g in spread_groups(problem, hard_constraints) for v in g.matching.victims}
+        groups: dict[Hashable, dict[int, list[VictimClass]]] = {}
+        for v, release in zip(problem.victims, capacities_of(problem).release.tolist(), strict=True):
+            labels = problem.cluster.pods[v.pod].label_cls if v.index in spread else None
+            key = (tuple(b for b in v.charges if b in binding), v.priority, v.guard, v.free, labels, *release)
+            groups.setdefault(key, {}).setdefault(int(self._pools[v.node]), []).append(v)
+        drawn: dict[int, dict[int, int]] = defaultdict(dict)
+        evictions: dict[int, int] = {}
+        violations: dict[int, int] = {}
+        for by_pool in groups.values():
+            evicted = dict.fromkeys(map(self._add_group, by_pool.values()), 1)
+            v = next(iter(by_pool.values()))[0]
+            level, breaking = problem.belongs_to(v.priority), problem.belongs_to(v.priority, v.guard)
+            if v.free or level is None:
+                continue
+            evictions |= evicted
+            self._costs[tiers.evicted(level, v.priority)].update(evicted)
+            if breaking is not None and not binding.isdisjoint(v.charges):
+                violating = program.variable(sum(program.upper[x] for x in evicted))
+                program.rows.append(Row({violating: 1, **dict.fromkeys(evicted, -1)}, 0))
+                self._costs[tiers.violations(breaking)][violating] = violations[violating] = 1
+                if breaking != level:
+                    self._costs[tiers.evicted(level, v.priority)][violating] = -1
+                    self._costs[tiers.evicted(breaking, v.priority)][violating] = 1
+                evicted[violating] = -1
+            for b in binding.intersection(v.charges):
+                drawn[b] |= evicted
+        program.rows += [Row(terms, max(0, problem.budgets[b].allowed)) for b, terms in drawn.items()]
+        limits = problem.cluster.snapshot.limits
+        limited = ((evictions, limits.evictions), (violations, limits.violations))
+        program.rows += [Row(terms, min(most, 2**31)) for terms, most in limited if most is not None]
+
+    def _add_group(self, victims: list[VictimClass]) -> int:
+        variable = self._program.variable(sum(v.size for v in victims))
+        self._groups[variable] = victims
+        self._evicted[[v.index for v in victims]] = variable
+        return variable
+
+    def _count(self, classes: Iterable[PodClass], pools: Iterable[int], sign: int = 1) -> dict[int, int]:
+        wanted = set(pools)
+        return {x: sign for c in classes for p, x in self._placed[c.index].items() if p in wanted}
+
+    def _add_anti_affinity(self) -> None:
+        problem, cluster = self._problem, self._problem.cluster
+        carriers: dict[AffinityTerm, list[PodClass]] = defaultdict(list)
+        for cls in problem.asking(names.INTER_POD_AFFINITY, problem.classes):
+            for term in required_anti_affinity(cluster, cls.pod):
+                keyed = cluster.domains(term.topology_key).present[cls.mask].all()
+                if keyed and matches_incoming(cluster, term, cls.pod):
+                    carriers[term].append(cls)
+        for term, classes in carriers.items():
+            ids = cluster.domains(term.topology_key).ids
+            matching = problem.select(partial(matches_incoming, cluster, term), among=term.selector)
+            usable = np.logical_or.reduce([c.mask for c in classes]) & ~np.isin(ids, ids[matching.fixed > 0])
+            vacant = usable & ~np.isin(ids, ids[[v.node for v in matching.victims]])
+            evicted = {int(self._evicted[v.index]): -1 for v in matching.victims}
+            for pools in (range(_MOST_POOLS), *([p] for p in np.unique(self._pools[usable]).tolist())):
+                here, placed = np.isin(self._pools, pools), self._count(classes, pools)
+                if len(np.unique(ids[vacant & here])) < sum(c.size for c in classes):
+                    self._program.rows.append(Row(placed, len(np.unique(ids[usable & here]))))
+                    self._program.rows.append(Row(placed | evicted, len(np.unique(ids[vacant & here]))))
+
+    def _add_spread(self, group: SpreadGroup) -> None:
+        counted = group.eligible & (group.domain_of >= 0)
+        carriers = [
+            c for c in group.counted_carriers if not (c.mask & ~counted & (group.domain_of >= 0)).any()
+        ]
+        if not carriers or not group.domains:
+            return
+        domains, skew = list(group.domains), group.constraint.max_skew
+
+        def by_domain(amounts: Ints) -> Ints:
+            return np.bincount(group.domain_of[counted], amounts[counted]).astype(np.int64)[domains]
+
+        on_nodes = group.matching.fixed.copy()
+        for v in group.matching.victims:
+            on_nodes[v.node] += v.size
+        running = by_domain(on_nodes)
+        reachable = by_domain(np.sum([c.limit for c in group.matching.classes], axis=0))
+        least, most = (0, 0) if group.counts_from_zero else (running.min(), (running + reachable).min())
+        space = np.clip(most + skew - by_domain(group.matching.fixed), 0, reachable)
+        self._program.rows.append(Row(self._count(carriers, range(_MOST_POOLS)), int(space.sum())))
+        if len(domains) > _MOST_POOLS:
+            return
+        rise = self._program.variable(int(most - least))  # of the global minimum
+        for domain, lead in zip(domains, (running - least).tolist(), strict=True):
+            inside = group.domain_of == domain
+            touching = set(self._pools[inside].tolist())
+            self._program.rows.append(
+                Row({rise: 1, **self._count(group.matching.classes, touching, -1)}, lead)
+            )
+            placed = self._count(carriers, touching - set(self._pools[~inside].tolist()))
+            evicted = {int(self._evicted[v.index]): -1 for v in group.matching.victims if inside[v.node]}
+            self._program.rows.append(Row({rise: -1, **placed, **evicted}, max(skew - lead, 0)))
