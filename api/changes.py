@@ -10,6 +10,7 @@ from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import StepCosts
 from ..models.results.rebalance import GOALS
+from ..solver.failures import collected
 from .advice import Advice
 from .arguments import listed, one_of, text, whole
 from .clusters import Instance, cluster_from
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from ..solver.options import ProgressCallback
 
 
+@collected()
 def suggest(
     instance: Instance,
     name: str | None = None,
@@ -80,6 +82,7 @@ def suggest(
     return Advice(noted(found, cluster.notes))
 
 
+@collected()
 def what_if(
     instance: Instance,
     *changes: str | Path | dict[str, Any] | ChangeSet,
@@ -113,6 +116,7 @@ def what_if(
     return Advice(noted(found, cluster.notes), tuple(scenario.snapshot for scenario in scenarios))
 
 
+@collected()
 def drain(
     instance: Instance,
     nodes: Sequence[str] | None = None,
@@ -168,6 +172,7 @@ def drain(
     return Advice(noted(found, cluster.notes))
 
 
+@collected()
 def rebalance(
     instance: Instance,
     goal: MoveGoal,
@@ -214,6 +219,7 @@ def rebalance(
     return Advice(noted(found, cluster.notes))
 
 
+@collected()
 def provision(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue,
@@ -247,6 +253,7 @@ def provision(
     return Advice(noted(found, cluster.notes))
 
 
+@collected()
 def consolidate(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue,

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, versioned
+from ..solver.failures import so_far
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -15,13 +16,13 @@ D = TypeVar("D", bound=DocumentModel)
 
 def noted(document: D, notes: Iterable[str]) -> D:
     """Return a document with the input's notes, then its own and those of every plan in it."""
-    merged = dict.fromkeys((*notes, *document.notes, *_plan_notes(document)))
+    merged = dict.fromkeys((*notes, *document.notes, *_plan_notes(document), *so_far()))
     return document.model_copy(update={"notes": tuple(merged)})
 
 
 def noted_dict(document: Mapping[str, Any], notes: Iterable[str]) -> dict[str, Any]:
     """Add the input's notes and the format version to a document that has no model."""
-    merged = list(dict.fromkeys((*notes, *document.get("notes", ()))))
+    merged = list(dict.fromkeys((*notes, *document.get("notes", ()), *so_far())))
     return versioned(document) | ({"notes": merged} if merged else {})
 
 

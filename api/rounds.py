@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from ..models.errors import KubestowError
+from ..solver.failures import collected
 from .arguments import text, whole
 from .builders.pods import PodBuilder
 from .checks import stored
@@ -133,6 +134,7 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     return Traced(noted_dict(document, cluster.notes), cluster.name)
 
 
+@collected()
 def why(
     instance: Instance,
     name: str,
@@ -166,6 +168,7 @@ def why(
     return Answer(noted_dict(document, cluster.notes))
 
 
+@collected()
 def explain(
     instance: Instance,
     pod: str,
@@ -197,6 +200,7 @@ def explain(
     return Answer(noted_dict(document, cluster.notes))
 
 
+@collected()
 def fit(
     instance: Instance,
     pod: PodBuilder | str | Path,

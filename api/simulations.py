@@ -22,6 +22,7 @@ from ..simulation import prometheus
 from ..simulation.engine import Simulation
 from ..simulation.greedy import GreedyScheduler
 from ..simulation.summary import document_of
+from ..solver.failures import collected
 from .arguments import one_of, text
 from .clusters import release
 from .notes import noted_dict
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
 
 
+@collected()
 def simulate(
     scenario: str | Path | Scenario,
     *,

@@ -1,13 +1,17 @@
 """`python -m benchmarks [NAME ...]`, from a checkout with the package installed."""
 
 import argparse
+import os
 import sys
+
+from kubestow.solver.failures import STRICT
 
 from . import load_all, page
 from .runner import rows_so_far, run
 
 
 def main() -> None:
+    os.environ[STRICT] = "1"
     specs = load_all()
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"of {', '.join(specs)}; all by default")

@@ -150,11 +150,22 @@ class Limits(PlanModel):
     never_evict: tuple[str, ...] = ()
 
 
+class UnmetSoftConstraints(PlanModel):
+    """How many newly placed pods miss each kind of soft constraint."""
+
+    node_affinity: int
+    taints: int
+    pod_affinity: int
+    pod_anti_affinity: int
+    topology_spread: int
+
+
 class Plan(DocumentModel):
     """The answer to one round: see the contract for the meaning of each list.
 
     `objects` has what carrying the plan out takes beside the steps; plans of earlier releases have none.
-    `limits` is left out of the document where evictions were not limited.
+    `limits` is left out of the document where evictions were not limited. Only the plans of a comparison
+    have `unmet_soft_constraints`.
     """
 
     instance: str
@@ -173,8 +184,9 @@ class Plan(DocumentModel):
     limits: Limits | None = None
     stats: Stats
     objects: PlanObjects | None = None
+    unmet_soft_constraints: UnmetSoftConstraints | None = None
 
-    omitted_if_empty = ("limits",)
+    omitted_if_empty = ("limits", "unmet_soft_constraints")
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""

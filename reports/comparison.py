@@ -33,7 +33,13 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
                 style="yellow",
             )
         )
-    return Group(*parts, *_tiers(comparison), *_pods(comparison, view), *_without_evictions(comparison, view))
+    return Group(
+        *parts,
+        *_tiers(comparison),
+        *_soft_constraints(comparison),
+        *_pods(comparison, view),
+        *_without_evictions(comparison, view),
+    )
 
 
 def why_it_matters(comparison: Comparison) -> str:
@@ -83,6 +89,25 @@ def _tiers(comparison: Comparison) -> list[RenderableType]:
     ]
     columns = ("tier", "optimal", "bound", "greedy", "")
     return section("Tiers, most important first", columns, rows, (1, 2, 3), "tiers")
+
+
+def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
+    ours, theirs = comparison.optimal.unmet_soft_constraints, comparison.greedy.unmet_soft_constraints
+    if ours is None or theirs is None:
+        return []
+    counts = {
+        "preferred node affinity": (ours.node_affinity, theirs.node_affinity),
+        "PreferNoSchedule taint": (ours.taints, theirs.taints),
+        "preferred pod affinity": (ours.pod_affinity, theirs.pod_affinity),
+        "preferred pod anti-affinity": (ours.pod_anti_affinity, theirs.pod_anti_affinity),
+        "ScheduleAnyway topology spread": (ours.topology_spread, theirs.topology_spread),
+    }
+    rows: list[tuple[RenderableType, ...]] = [
+        (kind, str(a), str(b)) for kind, (a, b) in counts.items() if a or b
+    ]
+    return section(
+        "Pods with unmet soft constraints", ("constraint", "optimal", "greedy"), rows, (1, 2), "tiers"
+    )
 
 
 def _tier_row(tier: ComparedTier, first: bool) -> tuple[RenderableType, ...]:

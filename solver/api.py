@@ -15,13 +15,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
 from ..framework.build import build_cluster
+from ..framework.measures.soft_constraints import unmet_soft_constraints
 from ..framework.rules.supported import require_supported
 from ..models.errors import Unreplayed, is_interrupt
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import unwatched
 from .backends.interrupts import run_to_the_end
-from .deadline import monotonic
+from .deadline import Deadline, monotonic
+from .failures import collected, contained
 from .options import ProgressCallback, SolveOptions
 from .ordering.honouring import honoured_first
 from .plans.document import build_plan
@@ -132,8 +134,13 @@ def solve_both(
 ) -> tuple[Plan, Plan]:
     """Solve a round with both schedulers: the optimal plan, then greedy's; `known` as for `solve_round`."""
     round_ = _Round(snapshot, options or SolveOptions(), watch, waited)
-    greedy = round_.greedy().plan
-    return round_.optimal(progress, known).plan, greedy
+    greedy = _with_unmet(round_.greedy())
+    return _with_unmet(round_.optimal(progress, known)), greedy
+
+
+def _with_unmet(solved: SolvedRound) -> Plan:
+    unmet = unmet_soft_constraints(solved.cluster, solved.end, solved.outcome.placed)
+    return solved.plan.model_copy(update={"unmet_soft_constraints": unmet})
 
 
 def load_solver() -> None:
@@ -146,6 +153,10 @@ WORDS: Final = "putting the plan in words: pods"
 
 # The most of the time limit that is kept back for words and replay.
 _MOST_RESERVED: Final = 0.5
+
+# The most of the time limit that is reserved for the final passes, and the seconds that they always get.
+_POLISH_SHARE: Final = 0.1
+_LEAST_POLISH: Final = 0.1
 
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
@@ -170,6 +181,7 @@ class _Round:
         self._start = monotonic()
         begin = Spent.now()
         self._interrupted = False
+        self._reserved = 0.0
         self._finishing: float | None = None
         if options.limits:
             snapshot = replace(snapshot, limits=options.limits)
@@ -186,7 +198,8 @@ class _Round:
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
-        found = self._search(progress, known)
+        with collected() as errors:
+            found = self._polished(self._search(progress, known))
         best, value, bounds = found.best, found.valuation, found.bounds
         if not self._greedy.admissible and self._greedy_value.costs < value.costs:
             bounds = _bounds_of_greedy(bounds, value, self._greedy_value)
@@ -199,7 +212,25 @@ class _Round:
             interrupted=found.interrupted,
             progress=found.points,
         )
-        return self._finished(best, value, bounds, "optimal", stats, self._start)
+        solved = self._finished(best, value, bounds, "optimal", stats, self._start)
+        notes = (*solved.plan.notes, *errors)
+        return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
+
+    def _polished(self, found: RoundResult) -> RoundResult:
+        """Run the final passes. Ctrl-C waits for them, unless it comes twice."""
+        from .polish.finishing import polished
+
+        options = self._options
+        left = self._start + options.time_limit - self._reserved - monotonic()
+        seconds = max(_LEAST_POLISH, min(left, 2 * _POLISH_SHARE * options.time_limit))
+        deadline = Deadline.after(0 if found.interrupted or options.tiers is not None else seconds)
+        try:
+            found, interrupted = run_to_the_end(
+                lambda: polished(self._cluster, found, self._greedy.placed, options.prefer, deadline)
+            )
+        except KeyboardInterrupt:
+            raise Unreplayed from None
+        return replace(found, interrupted=found.interrupted or interrupted)
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until it is time to put the best plan in words."""
@@ -215,21 +246,23 @@ class _Round:
             require_engine(self._options)
             if not self._interrupted:
                 options = replace(self._options, time_limit=self._search_limit())
-                return search_round(
-                    cluster,
-                    candidate,
-                    options,
-                    progress,
-                    self._start,
-                    watch=self._watch,
-                    warm_start=self._warm_start(),
-                )
+                with contained():
+                    return search_round(
+                        cluster,
+                        candidate,
+                        options,
+                        progress,
+                        self._start,
+                        watch=self._watch,
+                        warm_start=self._warm_start(),
+                    )
         except BaseException as error:
             if not is_interrupt(error):
                 raise
+            self._interrupted = True
         from .decomposition.search import round_unsearched
 
-        return round_unsearched(cluster, candidate, self._options.prefer, interrupted=True)
+        return round_unsearched(cluster, candidate, self._options.prefer, interrupted=self._interrupted)
 
     def _warm_start(self) -> WarmStart:
         """Return what the round before leaves for this one."""
@@ -240,7 +273,8 @@ class _Round:
         limit = self._options.time_limit
         if monotonic() - self._start >= limit:
             return _INSTANT
-        return limit - min(self._reserve(), _MOST_RESERVED * limit)
+        self._reserved = min(self._reserve(), _MOST_RESERVED * limit)
+        return limit - self._reserved - min(_POLISH_SHARE * limit, self._reserved + self._spent.clock)
 
     def _reserve(self) -> float:
         """Estimate the seconds that it takes to put a plan in words and to replay it.

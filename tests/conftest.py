@@ -1,5 +1,6 @@
 """What every test may rely on: repeatable hypothesis runs, no network, output as a pipe would get it."""
 
+import os
 import signal
 import socket
 import threading
@@ -19,6 +20,9 @@ settings.register_profile(
 )
 settings.register_profile("explore", deadline=None, max_examples=1000)
 settings.load_profile("kubestow")
+
+# Internal errors of a search are fatal here, and in the processes that tests start.
+os.environ["KUBESTOW_STRICT"] = "1"
 
 # A shell starts what runs in its background with Ctrl-C ignored, and processes of tests would inherit that.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _thread
+from contextvars import copy_context
 from typing import TYPE_CHECKING, TypeVar
 
 if TYPE_CHECKING:
@@ -40,7 +41,7 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     # interrupt in there leaves them taken or, in `join`, takes a running thread for finished (Python 3.11).
     interrupted = False
     done.acquire()
-    _thread.start_new_thread(target, ())
+    _thread.start_new_thread(copy_context().run, (target,))
     while True:
         try:
             while not (found or failed):

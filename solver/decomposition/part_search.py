@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...framework.build import build_cluster
 from ..deadline import Deadline, OutOfTime, monotonic
+from ..failures import collected
 from ..plans.objective import valuate
 from ..plans.replay import follow, inadmissible
 from ..search.tier_search import Search
@@ -71,6 +72,7 @@ class PartResult:
     constraints: int
     interrupted: bool
     points: tuple[SearchPoint, ...] = ()
+    errors: tuple[str, ...] = ()
 
 
 def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]) -> PartResult:
@@ -84,7 +86,8 @@ def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
     search = Search(problem, options, report, start)
-    search.run([candidate], piece.warm_start)
+    with collected() as errors:
+        search.run([candidate], piece.warm_start)
     return PartResult(
         best=search.best,
         values=search.valuation.by_name(),
@@ -94,6 +97,7 @@ def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]
         constraints=search.size[1],
         interrupted=search.interrupted,
         points=search.points,
+        errors=tuple(errors),
     )
 
 

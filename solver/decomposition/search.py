@@ -28,10 +28,13 @@ from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
+from ..bounds.pool_relaxation import PoolRelaxation
 from ..deadline import Deadline, OutOfTime, monotonic
+from ..failures import contained, report
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
 from ..search.incumbent import Incumbent
+from ..search.sum_bounds import bound_open_tiers
 from ..search.tier_search import Search
 from ..warm import COLD, WarmStart
 from .base import Lost
@@ -47,6 +50,7 @@ from .unsearched import classes, unsearched
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
     from ...models.search_point import SearchPoint
     from ..options import Progress, ProgressCallback, SolveOptions
@@ -56,6 +60,9 @@ if TYPE_CHECKING:
 # searched apart.
 LEAST = 200
 MOST = 32
+
+# Share of the time for bounding the whole round, if the bounds of its parts do not add up.
+_BOUNDING_SHARE = 0.03
 
 
 @dataclass(frozen=True)
@@ -124,7 +131,7 @@ def search_round(
             search.interrupted,
             search.points,
         )
-    return _Parts(cluster, greedy, options, progress, start, warm_start).search(parts)
+    return _Parts(problem, greedy, options, progress, start, warm_start).search(parts)
 
 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
@@ -133,25 +140,33 @@ def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrup
     return RoundResult(known.best, known.valuation, known.proven(), 0, 0, interrupted)
 
 
+def _contain(lost: Lost) -> None:
+    """Report a lost worker as an internal error; its part keeps the baseline's plan."""
+    with contained():
+        raise lost.error
+
+
 class _Parts:
     """The search of a round by parts."""
 
     def __init__(
         self,
-        cluster: Cluster,
+        problem: Problem,
         greedy: Outcome,
         options: SolveOptions,
         progress: ProgressCallback | None,
         start: float,
         warm_start: WarmStart,
     ) -> None:
-        self._cluster = cluster
+        self._problem = problem
+        self._cluster = cluster = problem.cluster
         self._greedy = greedy
         self._warm_start = warm_start
         self._options = options
         self._progress = progress
         self._start = start
-        self._deadline = Deadline(start + options.time_limit)
+        self._bounding_seconds = _BOUNDING_SHARE * options.time_limit
+        self._deadline = Deadline(start + options.time_limit).reserving(self._bounding_seconds)
         self._base = valuate(cluster, Outcome(), options.prefer)
         self._begun: dict[int, float] = {}
 
@@ -168,7 +183,10 @@ class _Parts:
                     search_part, shared, pieces, lambda k, item: self._report(news.of(k, item))
                 ):
                     if isinstance(result, Lost):
-                        raise result.error
+                        results[number] = replace(self._left_out(parts[number]), interrupted=False)
+                        _contain(result)
+                        continue
+                    report(result.errors)
                     results[number] = result
                     news.done(number, result.values, result.bounds)
         except KeyboardInterrupt:
@@ -232,6 +250,9 @@ class _Parts:
             # what costs in one part costs nothing more than nothing in all of them
             known.tell(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
             above &= all(result.bounds[tier.name] == result.values[tier.name] for result in results)
+        if not above and not interrupted and self._problem.fits_in_64_bits:
+            with contained():
+                bound_open_tiers(PoolRelaxation(self._problem), known, Deadline.after(self._bounding_seconds))
         return RoundResult(
             best,
             valuation,

@@ -40,6 +40,8 @@ class SearchParams:
         shares has its tiers alone.
     few_nodes : int
         Nodes up to which a neighbourhood is the whole model.
+    local_share : float
+        Share of the time for local search before the tiers of a large round.
     construction_share : float
         Share of the round's time after which no plan is constructed.
     scarcity : float
@@ -133,6 +135,7 @@ class SearchParams:
     huge_model: int = 60_000
     most_modelled: int = 500_000
     few_nodes: int = 4
+    local_share: float = 0.5
     construction_share: float = 0.1
     scarcity: float = 4
     share_out_share: float = 0.85

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ..deadline import Deadline
+from ..failures import contained
 from .columns import fill_types
 from .departing import choose_departures, count_departures
 from .improvement import improve
@@ -221,7 +222,8 @@ def take(run: TierRun, phases: Sequence[Phase]) -> None:
     for phase in phases:
         if run.settled or not run.open():
             return
-        phase(run)
+        with contained():
+            phase(run)
 
 
 def settle(run: TierRun, phases: Sequence[Phase]) -> int:

@@ -8,9 +8,11 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ...models import tiers
+from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..backends.cpsat import new_solver
+from ..bounds.pool_relaxation import PoolRelaxation
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic
 from ..departures.search import Departing
@@ -22,8 +24,8 @@ from ..ordering.decoding import assign, complete, counted, ordered, salvage
 from ..ordering.sequencer import Sequencer
 from ..packing.search import Packing
 from ..plans.objective import valuate
-from ..plans.outcome import Outcome
-from ..plans.replay import inadmissible
+from ..plans.outcome import Outcome, dump
+from ..plans.replay import follow, inadmissible
 from ..refill.search import Refill, SideBySide, one_by_one
 from .incumbent import Incumbent
 from .sum_bounds import SumBounds
@@ -96,6 +98,7 @@ class SearchState:
     finishing: float = 0.0
     filled: bool = False
     held: list[tuple[str, int]] = field(default_factory=list)
+    validation_seconds: float = field(default=0.0, init=False)
     deadline: Deadline = field(init=False)
     decisions: int = field(init=False)
     incumbent: Incumbent = field(init=False)
@@ -121,6 +124,11 @@ class SearchState:
     def sum_bounds(self) -> SumBounds:
         """Bounds from rows summed over the nodes."""
         return SumBounds(self.problem, self.options)
+
+    @cached_property
+    def pools(self) -> PoolRelaxation:
+        """The relaxation over node pools."""
+        return PoolRelaxation(self.problem)
 
     @property
     def model(self) -> RoundModel:
@@ -274,7 +282,7 @@ class SearchState:
     # -- plans and bounds --
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Value an admissible outcome, and keep it if it is the best so far.
+        """Value an admissible outcome, and keep it, after a replay, if it is the best so far.
 
         Parameters
         ----------
@@ -282,8 +290,17 @@ class SearchState:
             The state in which its moves end, where it is known already.
         """
         value = valuate(self.problem.cluster, outcome, self.options.prefer, end=end)
+        if value.guarded and value.costs < self.incumbent.valuation.costs:
+            self._validate(outcome)
         self.incumbent.offer(outcome, value)
         return value
+
+    def _validate(self, outcome: Outcome) -> None:
+        cluster, start = self.problem.cluster, monotonic()
+        fault = follow(cluster, outcome.moves, outcome.allocations).fault
+        if fault := fault or next(inadmissible(cluster, outcome.moves), ""):
+            raise InternalError(f"a candidate plan fails its replay: {fault}", dump(cluster, outcome))
+        self.validation_seconds = monotonic() - start
 
     def tell(self, name: str, bound: int) -> None:
         """Record a bound from the model: it holds given the tiers that the model holds."""

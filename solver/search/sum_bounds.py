@@ -13,9 +13,18 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...encoders.problem import Problem
+    from ..bounds.pool_relaxation import PoolRelaxation
     from ..deadline import Deadline
     from ..options import SolveOptions
     from .incumbent import Incumbent
+
+
+def bound_open_tiers(pools: PoolRelaxation, incumbent: Incumbent, until: Deadline) -> None:
+    """Bound each open tier by the pool relaxation, given the best plan's values above it."""
+    values = list(incumbent.valuation.by_name().items())
+    for k, (name, value) in enumerate(values):
+        if incumbent.bound(name) != value and (bound := pools.bound(name, values[:k], until)) is not None:
+            incumbent.tell(name, bound, incumbent.valuation.costs[:k])
 
 
 class SumBounds:

@@ -21,17 +21,21 @@ from typing import TYPE_CHECKING
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, OutOfTime, monotonic
+from ..failures import contained
 from ..ordering.decoding import complete, ordered
 from ..record import Record
+from ..refill.blueprint import loosely_tied
 from ..refill.search import SideBySide, one_by_one
 from ..warm import COLD, WarmStart
 from .columns import share_out, too_large
 from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
+from .local_search import LocalSearch
 from .params import SearchParams, default_params
 from .phases import BEFORE_LARGE, LARGE_MODEL, SMALL_MODEL, settle, take
 from .refilling import has_alone
 from .state import SearchState
+from .sum_bounds import bound_open_tiers
 from .tier_run import TierRun
 
 if TYPE_CHECKING:
@@ -69,6 +73,7 @@ class Search:
             self.side_by_side,
         )
         self._record = Record(self.start)
+        self._local = LocalSearch(self.state)
         self._domains = DomainRelaxation(self.problem, self.options, self.params)
 
     @property
@@ -116,8 +121,7 @@ class Search:
         after the candidates, where these leave a tier open.
         """
         state, names = self.state, [t.name for t in self.valuation.tiers]
-        k, waiting = 0, list(candidates)
-        last = len(names) if self.options.tiers is None else min(self.options.tiers, len(names))
+        waiting = list(candidates)
         try:
             while waiting:
                 self._consider(waiting[0])
@@ -127,27 +131,51 @@ class Search:
             if warm_start.start is not None and not all(map(state.closed, names)):
                 self._consider(warm_start.start)
             state.incumbent.follow(self._record)
-            if state.seconds_left > 0 and not share_out(state) and self._may_stay():
-                self._construct()
-            self._relax_to_domains()
-            while k < last:
-                if state.closed(names[k]):
-                    state.settle(names[k])
-                    k += 1
-                elif state.seconds_left <= 0 or state.interrupted:
-                    break
-                else:
-                    k += self._solve(names, k)
-                    k = state.reopen(k)
+            for step in (self._first_plans, self._relax_to_domains, self._search_tiers, self._use_the_rest):
+                with contained():
+                    step()
         except OutOfTime:
             state.end()  # in the middle of building a model: what is known is the answer
         except KeyboardInterrupt:
             state.interrupted = True
             for outcome in waiting:  # however early the interrupt, the plan is no worse than they are
                 self._consider(outcome)
-        self._add_up_open()
-        for name in names[k:]:
+        with contained():
+            self._add_up_open()
+        for name in names[len(state.held) :]:
             state.report_known(name)
+
+    def _first_plans(self) -> None:
+        """Improve on the candidates without a model."""
+        state = self.state
+        if state.seconds_left <= 0 or share_out(state):
+            return
+        if state.large and not loosely_tied(self.problem):  # otherwise the specialised searches go first
+            self._search_locally()
+        if not self._local.complete and self._may_stay():
+            self._construct()
+
+    def _search_locally(self) -> None:
+        with contained():
+            if not self._local.started and self._local.useful:
+                self._local.improve(self.state.deadline.fraction(self.params.local_share))
+
+    def _search_tiers(self) -> None:
+        state, names = self.state, [t.name for t in self.valuation.tiers]
+        k = 0
+        while k < len(names[: self.options.tiers]):
+            if state.closed(names[k]):
+                state.settle(names[k])
+                k += 1
+            elif state.seconds_left <= 0 or state.interrupted:
+                return
+            else:
+                k = state.reopen(k + self._solve(names, k))
+
+    def _use_the_rest(self) -> None:
+        """Give the time that the tiers left unused to local search."""
+        while self.state.large and self._local.useful and self._local.improve(self.state.deadline):
+            pass
 
     def _may_stay(self) -> bool:
         """Whether a plan without evictions may be better than the best one.
@@ -181,6 +209,8 @@ class Search:
         state.sum_bounds.prepare()
         moment = params.last_sums(self.options.time_limit)
         end = Deadline.after(max(moment, state.seconds_left) if in_time else moment)
+        if state.large and self.problem.fits_in_64_bits and not state.interrupted:
+            bound_open_tiers(state.pools, state.incumbent, end)
         state.sum_bounds.of_open(state.incumbent, end, params.sums_limit)
         state.interrupted |= state.sum_bounds.interrupted
         if state.large and not state.interrupted:
@@ -242,7 +272,10 @@ class Search:
         if state.large:
             run = TierRun.before_model(state, names, k)
             take(run, BEFORE_LARGE)
-            if run.done() or has_alone(run) or (state.filled and too_large(state)):
+            if not run.done():
+                self._search_locally()
+            local = state.decisions > self.params.huge_model and self._local.covers(run.name)
+            if run.done() or local or has_alone(run) or (state.filled and too_large(state)):
                 return settle(run, ())
         run = TierRun.of(state, names, k)
         return settle(run, LARGE_MODEL if run.large else SMALL_MODEL)

@@ -39,7 +39,7 @@ WASTEFUL = cluster(*OBJECTS)
 def search_of(side_by_side=one_by_one, of=WASTEFUL, **changes):
     """A search of the round with greedy's plan: it evicts more than it must."""
     problem = build_problem(build_cluster(of))
-    params = SearchParams(**{"small_model": 0, "refill": EAGER} | changes)
+    params = SearchParams(**{"small_model": 0, "local_share": 0, "refill": EAGER} | changes)
     search = Search(problem, OPTIONS, params=params, side_by_side=side_by_side)
     greedy, _ = greedy_outcome(problem.cluster, "none")
     search.state.offer(greedy)

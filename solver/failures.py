@@ -1,0 +1,64 @@
+"""Contain internal errors of a search, so that they do not cost the user the plan already found."""
+
+from __future__ import annotations
+
+import os
+import traceback
+from contextlib import contextmanager
+from contextvars import ContextVar
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from ..models.errors import BoundContradiction, KubestowError, is_interrupt
+from .deadline import OutOfTime
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+STRICT: Final = "KUBESTOW_STRICT"
+"""Environment variable that makes every internal error fatal when it is 1. Tests and benchmarks set it."""
+
+_collectors: ContextVar[tuple[list[str], ...]] = ContextVar("collectors", default=())
+
+
+@contextmanager
+def collected() -> Iterator[list[str]]:
+    """Collect a note for each error that is contained in the block, nested searches included."""
+    notes: list[str] = []
+    token = _collectors.set((*_collectors.get(), notes))
+    try:
+        yield notes
+    finally:
+        _collectors.reset(token)
+
+
+def so_far() -> list[str]:
+    """Return the notes of the innermost open collector."""
+    return [note for collector in _collectors.get()[-1:] for note in collector]
+
+
+def report(notes: Iterable[str]) -> None:
+    """Add notes, such as those of a worker process, to every open collector."""
+    for note in notes:
+        for collector in _collectors.get():
+            if note not in collector:
+                collector.append(note)
+
+
+@contextmanager
+def contained() -> Iterator[None]:
+    """Turn an unexpected error into a note, and continue after the block.
+
+    Input errors, interrupts and contradicted bounds pass through. So does any error if no collector is open.
+    """
+    try:
+        yield
+    except (BoundContradiction, KubestowError, OutOfTime):
+        raise
+    except Exception as error:
+        if is_interrupt(error) or not _collectors.get() or os.environ.get(STRICT) == "1":
+            raise
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        cause = f"{type(error).__name__}: {str(error).strip().rpartition(chr(10))[2]}"
+        place = f"{Path(frame.filename).name}:{frame.lineno}"
+        report([f"internal error: {cause} ({place}); a search step was skipped, the result is still valid"])

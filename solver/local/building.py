@@ -1,0 +1,194 @@
+"""Build the layout of a problem: its items, their costs, their nodes and their gangs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...encoders.eviction import breakable
+from ...framework.measures.composite_rules import nodes_in_domains
+from ...framework.rules.affinity import required_affinity
+from ...framework.rules.affinity_groups import term_matcher
+from ...framework.rules.groups import groups
+from ...framework.rules.spread import hard_constraints
+from ...models import tiers
+from ..bounds.capacities import capacities_of
+from .coupling import rules_by_pod
+from .items import NO_PRIORITY, OUT, TIER_BITS, Budget, Gang, Item, Region
+from .layout import BitField, Layout
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...encoders.problem import PodClass, Problem
+    from ...framework.rules.groups import Group
+    from ...framework.state.state import State
+    from ...framework.vocabulary.arrays import Bools, Ints
+    from ..bounds.safe_bounds import Floats
+
+# A dimension's weight in an item's size grows with this power of its utilisation.
+_SCARCITY: Final = 4
+# The resolution of subset sums on the largest node.
+_MOST_UNITS: Final = 2**15
+
+
+def build_layout(problem: Problem, names: Sequence[str], end: State) -> Layout:
+    """Return a layout with every item `OUT`.
+
+    Parameters
+    ----------
+    names : sequence of str
+        The tiers, most important first.
+    end : State
+        The end state of the best plan. Pods with required affinity are offered the domains that suit them
+        there.
+    """
+    return _Builder(problem, names, end).layout()
+
+
+class _Builder:
+    def __init__(self, problem: Problem, names: Sequence[str], end: State) -> None:
+        self._problem, self._end = problem, end
+        self._weights = {name: 1 << TIER_BITS * k for k, name in enumerate(reversed(names))}
+        self._forbidden = 1 << TIER_BITS * len(names)
+        self._rules = rules_by_pod(problem)
+        self._regions: dict[bytes, Region] = {}
+        self._capacities = capacities = capacities_of(problem)
+        self._total = np.maximum(capacities.free, 0).T.copy()
+        held = capacities.release * np.array([v.size for v in problem.victims], dtype=np.int64)[:, None]
+        np.add.at(self._total, [v.node for v in problem.victims], held)
+        largest = np.maximum(self._total.max(axis=0), capacities.demand.max(axis=0)).tolist()
+        self._offsets = np.cumsum([0, *(amount.bit_length() + 4 for amount in largest)]).tolist()
+        self._unit_sizes = self._scarcity()
+
+    def layout(self) -> Layout:
+        items = [*self._pending(), *self._victims()]
+        self._add_gangs({item.pod: item for item in items})
+        guard = sum(1 << offset - 1 for offset in self._offsets[1:])
+        free = [guard + amounts for amounts in self._packed(self._total)]
+        return Layout(items, free, (self._total @ self._unit_sizes).tolist(), guard, self._scarcest())
+
+    def _scarcest(self) -> BitField:
+        demand = self._capacities.demand
+        if not demand.size:
+            return BitField(0, 0, 1)
+        d = int(np.argmax([float(c.size) for c in self._problem.classes] @ demand * self._unit_sizes))
+        unit = max(int(np.gcd.reduce(demand[:, d])), int(self._total[:, d].max()) // _MOST_UNITS)
+        return BitField(self._offsets[d], (1 << self._offsets[d + 1] - self._offsets[d] - 1) - 1, unit)
+
+    def _scarcity(self) -> Floats:
+        """Return the size of one unit of each dimension."""
+        classes, capacities = self._problem.classes, self._capacities
+        sizes = np.zeros(len(capacities.free))
+        for d, demand in enumerate(capacities.demand.T.tolist()):
+            if asking := [c for c in classes if demand[c.index] and c.mask.any()]:
+                nodes = np.logical_or.reduce([c.mask for c in asking])
+                total = max(self._total[nodes, d].sum(dtype=float), 1.0)
+                used = total - np.maximum(capacities.free[d, nodes], 0).sum(dtype=float)
+                used += sum(demand[c.index] * c.size for c in asking)
+                sizes[d] = (used / total) ** _SCARCITY * nodes.sum() / total
+        return sizes
+
+    def _packed(self, amounts: Ints) -> list[int]:
+        return [sum(map(int.__lshift__, row, self._offsets)) for row in amounts.tolist()]
+
+    def _region(self, mask: Bools) -> Region:
+        if (flags := mask.tobytes()) not in self._regions:
+            self._regions[flags] = Region(np.flatnonzero(mask).tolist(), flags)
+        return self._regions[flags]
+
+    def _mask(self, cls: PodClass) -> Bools:
+        cluster, capacities = self._problem.cluster, self._capacities
+        mask = cls.mask & (capacities.free[capacities.demand[cls.index] > 0] >= 0).all(axis=0)
+        for constraint in hard_constraints(cluster, cls.pod):
+            mask &= cluster.domains(constraint.topology_key).present
+        terms = required_affinity(cluster, cls.pod)
+        for term in terms:
+            domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)
+            mask &= matcher is not None and domains.to_nodes(self._end.tally(matcher, domains.bins)) > 0
+        return np.asarray(mask)
+
+    def _pending(self) -> Iterator[Item]:
+        demand = self._capacities.demand
+        sizes = (demand @ self._unit_sizes).tolist()
+        for cls, need, size in zip(self._problem.classes, self._packed(demand), sizes, strict=True):
+            weight = self._weights[tiers.scheduled(cls.priority)]
+            weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
+            region, rules = self._region(self._mask(cls)), self._rules.get(cls.pod)
+            priority = cls.priority if cls.preempts else NO_PRIORITY
+            pinned = cls.index in self._capacities.uncounted or not region.nodes
+            for pod in cls.pods:
+                yield Item(pod, cls.index, need, size, weight, region, OUT, priority, rules, pinned=pinned)
+
+    def _victims(self) -> Iterator[Item]:
+        problem, release = self._problem, self._capacities.release
+        limits = problem.cluster.snapshot.limits
+        levels = {q: problem.belongs_to(q) or 0 for q in {v.priority for v in problem.victims}}
+        budgets = {}
+        for budget, victims in breakable(problem):
+            level = levels[max(v.priority for v in victims)]
+            hard = limits.violations is not None or any(
+                v.guard is not None and v.guard > level for v in victims
+            )
+            weight = self._forbidden if hard else self._weights[tiers.violations(level)]
+            budgets[budget.index] = Budget(max(0, budget.allowed), weight)
+        overall = () if limits.evictions is None else (Budget(limits.evictions, self._forbidden),)
+        nowhere, sizes = Region([], b""), (release @ self._unit_sizes).tolist()
+        for v, need, size in zip(problem.victims, self._packed(release), sizes, strict=True):
+            weight = 0 if v.free else self._weights[tiers.evicted(levels[v.priority], v.priority)]
+            drawn = () if v.free else (*(budgets[b] for b in v.charges if b in budgets), *overall)
+            for pod in v.pods:
+                yield Item(
+                    pod,
+                    v.index,
+                    need,
+                    size,
+                    weight,
+                    nowhere,
+                    v.node,
+                    v.priority,
+                    self._rules.get(v.pod),
+                    drawn,
+                )
+
+    def _add_gangs(self, items: dict[int, Item]) -> None:
+        gangs = []
+        for victims in self._problem.units.values():
+            members = [items[pod] for v in victims for pod in v.pods]
+            gangs.append(Gang(len(members), [], members))
+        for group in groups(self._problem.cluster):
+            members = [items[pod] for pod in group.pending if pod in items]
+            if not members or not (group.constrained or group.parent or group.waits or group.unit):
+                continue
+            regions = self._domains(group, members)
+            for pod in items.keys() & group.running:
+                items[pod].pinned = True
+            if group.parent or group.waits or not regions:
+                for item in members:
+                    item.pinned = True
+            else:
+                by_node = {n: region for region in regions for n in region.nodes}
+                gangs.append(Gang(group.quorum - len(group.running), regions, members, by_node))
+        for gang in gangs:
+            gang.members.sort(key=lambda item: -item.size)
+            pinned = any(item.pinned for item in gang.members)
+            for item in gang.members:
+                item.gang, item.pinned = gang, pinned
+
+    def _domains(self, group: Group, members: Sequence[Item]) -> list[Region]:
+        """Divide the nodes that a group may use by its topology keys."""
+        cluster = self._problem.cluster
+        allowed = nodes_in_domains(cluster, self._problem.state, group)
+        usable = np.zeros(cluster.n_nodes, dtype=np.bool_)
+        for item in members:
+            mask = np.frombuffer(item.region.has, dtype=np.bool_) & allowed
+            item.region = self._region(mask)
+            item.pinned |= not item.region.nodes
+            usable |= mask
+        labels = np.zeros(cluster.n_nodes, dtype=np.int64)
+        for key in group.topology_keys:
+            labels = np.unique(
+                labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True
+            )[1]
+        return [self._region(usable & (labels == label)) for label in np.unique(labels[usable])]

@@ -1,0 +1,147 @@
+"""Starting points of local search: a given assignment made feasible, or a packing of a relaxed solution."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from .items import OUT
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from random import Random
+
+    from ..bounds.capacities import Capacities
+    from ..bounds.pool_relaxation import Selection
+    from ..deadline import Deadline
+    from .items import Item
+    from .layout import Layout
+    from .moves import Chains
+
+# Nodes that are compared for one pod, before all nodes are.
+_WINDOW: Final = 256
+
+
+def load(layout: Layout, nodes: Sequence[int]) -> None:
+    """Put pinned items on the given nodes, and the other items if they have capacity and no conflict."""
+    pairs = list(zip(layout.items, nodes, strict=True))
+    layout.restore([node if item.pinned or item.home != OUT else OUT for item, node in pairs])
+    for item, node in pairs:
+        if item.node != OUT or node == OUT or not item.region.has[node] or layout.repels(item, node):
+            continue
+        if (layout.free[node] - item.need) & layout.guard == layout.guard:
+            layout.put(item, node)
+    repair(layout)
+
+
+def repair(layout: Layout) -> None:
+    """Remove new pods and put victims back until spread, quorums and preemptors are in order."""
+    coupled = [
+        item for item in layout.items if item.home == OUT and (item.gang or item.rules) and not item.pinned
+    ]
+    while True:
+        layout.commit()
+        for item in coupled:
+            if item.node != OUT and _breaks_a_rule(item):
+                layout.take(item)
+        for node in range(len(layout.free)):
+            for victim in layout.unserved(node):
+                for member in victim.gang.members if victim.gang else (victim,):
+                    if member.node == OUT and not member.pinned:
+                        _put_back(layout, member)
+        if not layout.log:
+            return
+
+
+def _breaks_a_rule(item: Item) -> bool:
+    if item.gang and item.gang.present < item.gang.quorum:
+        return True
+    return item.rules is not None and any(
+        carries and spread.counts.get(spread.domain[item.node], 0) > spread.least + spread.skew
+        for spread, _, carries in item.rules.spreads
+    )
+
+
+def _put_back(layout: Layout, victim: Item) -> None:
+    node, guard = victim.home, layout.guard
+    for item in sorted(layout.pods[node], key=lambda item: item.weight):
+        if not item.pinned and (
+            (layout.free[node] - victim.need) & guard != guard or layout.repels(victim, node)
+        ):
+            layout.take(item)
+    layout.put(victim, node)
+
+
+def pack(
+    layout: Layout,
+    chains: Chains,
+    capacities: Capacities,
+    selection: Selection,
+    random: Random,
+    deadline: Deadline,
+) -> list[Item]:
+    """Evict the selected victims, and place the selected pods, the largest and most constrained first.
+
+    Each pod takes the node that keeps most of its scarcest dimension, so that no dimension strands another.
+    Returns the selected pods that found no node. The layout needs a `repair` afterwards.
+    """
+    layout.restore([item.node if item.pinned else item.home for item in layout.items])
+    _evict(layout, selection, random)
+    left = [round(count) for count in selection.placed]
+    chosen = []
+    for item in layout.items:
+        if item.home == OUT and not item.pinned and left[item.kind] > 0:
+            left[item.kind] -= 1
+            chosen.append(item)
+    random.shuffle(chosen)
+    chosen.sort(key=lambda item: -item.size / len(item.region.nodes))
+    for gang in dict.fromkeys(item.gang for item in chosen if item.gang):
+        regions = sorted(gang.regions, key=lambda region: sum(layout.slack[n] for n in region.nodes))
+        any(chains.insert_gang(gang, region) for region in regions)
+    _spread_out(layout, capacities, [item for item in chosen if not item.gang], random, deadline)
+    layout.commit()
+    return [item for item in chosen if item.node == OUT and not item.gang and item.units]
+
+
+def _evict(layout: Layout, selection: Selection, random: Random) -> None:
+    by_pod = {item.pod: item for item in layout.items}
+    for victims, count in selection.evicted:
+        items = [item for v in victims for pod in v.pods if not (item := by_pod[pod]).pinned]
+        for item in random.sample(items, min(len(items), round(count))):
+            for member in item.gang.members if item.gang else (item,):
+                if member.node != OUT:
+                    layout.take(member)
+
+
+def _spread_out(
+    layout: Layout, capacities: Capacities, items: Sequence[Item], random: Random, deadline: Deadline
+) -> None:
+    free = np.maximum(capacities.free, 0).astype(float)
+    for item in layout.items:
+        if item.home == OUT and item.node != OUT:
+            free[:, item.node] -= capacities.demand[item.kind]
+        elif item.home != OUT and item.node == OUT:
+            free[:, item.home] += capacities.release[item.kind]
+    remaining = capacities.demand[[item.kind for item in items]].sum(axis=0, dtype=float)
+    orders = {
+        r: np.array(random.sample(r.nodes, len(r.nodes))) for r in dict.fromkeys(i.region for i in items)
+    }
+    hopeless: set[int] = set()
+    for item in items:
+        if deadline.expired:
+            return
+        demand, order = capacities.demand[item.kind], orders[item.region]
+        start, asked = _WINDOW * (random.randrange(len(order)) // _WINDOW), np.flatnonzero(demand)[:, None]
+        for nodes in () if item.kind in hopeless else (order[start : start + _WINDOW], order):
+            kept = ((free[asked, nodes] - demand[asked]) / np.maximum(remaining[asked], 1)).min(
+                axis=0, initial=np.inf
+            )
+            best = nodes[np.argsort(-kept, kind="stable")[: np.count_nonzero(kept >= 0)]]
+            if (node := next((n for n in best.tolist() if layout.fits(item, n)), OUT)) != OUT:
+                layout.put(item, node)
+                free[:, node] -= demand
+                break
+        else:
+            hopeless.add(item.kind)
+        remaining -= demand

@@ -1,0 +1,57 @@
+"""Order steps in one pass: a binding that the filters reject is deferred and tried again at the end."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...framework.state.moves import Bind, Deallocate
+from ...framework.state.state import NO_ALLOCATIONS, State
+from ..plans.apply import apply_moves, deallocate, fits, new_allocations
+from ..plans.nominations import derive_nominations
+from ..plans.replay import inadmissible
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.cluster import Cluster
+    from ...framework.state.moves import Move
+    from ..plans.outcome import Outcome
+
+
+class Attempt(NamedTuple):
+    """The steps that passed the filters, the state after them, and the bindings that never passed."""
+
+    moves: list[Move]
+    end: State
+    rejected: list[Bind]
+
+    def outcome(self) -> Outcome | None:
+        """Return the plan, or None if a binding was rejected or the steps are not admissible."""
+        cluster = self.end.cluster
+        if self.rejected or any(inadmissible(cluster, self.moves)):
+            return None
+        initial = State.initial(cluster)
+        return derive_nominations(cluster, initial, self.moves, new_allocations(initial, self.end))
+
+
+def attempt(
+    cluster: Cluster, moves: Iterable[Move], chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
+) -> Attempt:
+    """Apply steps through the filters. Claims without `chosen` devices get the allocator's choice."""
+    state = State.initial(cluster)
+    done: list[Move] = []
+    waiting = list(moves)
+    while True:
+        rejected: list[Bind] = []
+        for move in waiting:
+            if isinstance(move, Deallocate):
+                done += deallocate(cluster, state, [move.claim])
+            elif isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
+                rejected.append(move)
+            else:
+                apply_moves(cluster, state, [move], chosen)
+                done.append(move)
+        if len(rejected) in (0, len(waiting)):
+            return Attempt(done, state, rejected)
+        waiting = list(rejected)

@@ -1,0 +1,55 @@
+"""A plan under revision, which accepts only edits that pass the filters and leave it no worse."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, TypeVar
+
+from ..deadline import NEVER, Deadline
+from ..ordering.deferring import attempt
+from ..plans.objective import valuate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.cluster import Cluster
+    from ...framework.state.moves import Move
+    from ..plans.objective import ObjectiveVector
+    from ..plans.outcome import Outcome
+
+T = TypeVar("T")
+
+
+@dataclass
+class Candidate:
+    """An admissible plan with its objective vector."""
+
+    cluster: Cluster
+    outcome: Outcome
+    value: ObjectiveVector
+    prefer: str
+
+    def revise(self, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> bool:
+        """Replace the plan if the steps can be ordered and its vector is no worse; return whether it was."""
+        tried = attempt(self.cluster, moves, chosen)
+        outcome = tried.outcome()
+        if outcome is None:
+            return False
+        value = valuate(self.cluster, outcome, self.prefer, end=tried.end)
+        if not value.guarded or value.costs > self.value.costs:
+            return False
+        self.outcome, self.value = outcome, value
+        return True
+
+
+def refused(edits: Sequence[T], apply: Callable[[Sequence[T]], bool], deadline: Deadline = NEVER) -> list[T]:
+    """Apply edits in one batch, bisecting a batch that fails; return the edits that were not applied."""
+    if not edits or apply(edits):
+        return []
+    if len(edits) == 1:
+        return list(edits)
+    halves = edits[: len(edits) // 2], edits[len(edits) // 2 :]
+    return [
+        edit for half in halves for edit in (half if deadline.expired else refused(half, apply, deadline))
+    ]

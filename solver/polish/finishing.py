@@ -1,0 +1,48 @@
+"""Apply the final passes to the result of a search, and keep its bounds valid."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ..bounds.trivial import trivial_bound
+from ..failures import contained
+from ..search.incumbent import Incumbent
+from .candidate import Candidate
+from .relocation import relocate
+from .reprieve import reprieve
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...framework.index.cluster import Cluster
+    from ..deadline import Deadline
+    from ..decomposition.search import RoundResult
+
+
+def polished(
+    cluster: Cluster, found: RoundResult, baseline: Mapping[int, int], prefer: str, deadline: Deadline
+) -> RoundResult:
+    """Reprieve needless victims, whatever the time; relocate by scores until the deadline.
+
+    A `prefer` tier states the user's own criterion, so there is no relocation with one.
+    """
+    plan = Candidate(cluster, found.best, found.valuation, prefer)
+    proven = all(attained for _, attained in found.bounds.values())
+    if not proven:
+        with contained():
+            reprieve(plan)
+    if prefer == "none" and not deadline.expired:
+        with contained():
+            before = plan.outcome
+            relocate(plan, baseline, deadline)
+            if not proven and plan.outcome is not before:
+                reprieve(plan)
+    found_costs, bounds = found.valuation.costs, found.bounds
+    if plan.value.costs != found_costs:
+        known = Incumbent(cluster, plan.outcome, plan.value)
+        for k, tier in enumerate(plan.value.tiers):
+            known.tell(tier.name, trivial_bound(cluster, tier.name))
+            known.tell(tier.name, bounds[tier.name][0], found_costs[:k])
+        bounds = {name: (bound, bound == known.value(name)) for name, bound in known.bounds().items()}
+    return replace(found, best=plan.outcome, valuation=plan.value, bounds=bounds)

@@ -1,0 +1,261 @@
+"""Relocate newly placed pods by their profile's scores, without worsening any tier.
+
+A pod takes the node that the greedy baseline gave it if that node is feasible. Otherwise it takes the
+feasible node with the highest score. If the node that it wants is full, it may swap with another new pod.
+Moves are chosen in the plan's end state and then verified together by a replay.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...framework.cycle.runtime import framework_for
+from ...framework.measures.group_rules import nodes_for_member
+from ...framework.measures.soft_constraints import has_soft_constraints
+from ...framework.rules.affinity_groups import groups_about
+from ...framework.rules.composites import above
+from ...framework.rules.eviction_units import preemptor_nodes
+from ...framework.rules.groups import group_of
+from ...framework.rules.spread import fallen_back_constraints
+from ...framework.state.moves import Bind
+from ...framework.vocabulary import names
+from ...framework.vocabulary.status import Status
+from ..plans.apply import apply_moves, fits
+from ..plans.objective import end_state
+from ..plans.preemptors import serves
+from .candidate import refused
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.vocabulary.arrays import Bools, Ints
+    from ..deadline import Deadline
+    from .candidate import Candidate
+
+Edit = dict[int, int]
+"""New nodes of pods that move together."""
+
+_SOFT_PLUGINS: Final = (
+    names.TAINT_TOLERATION,
+    names.NODE_AFFINITY,
+    names.POD_TOPOLOGY_SPREAD,
+    names.INTER_POD_AFFINITY,
+)
+_PASSES: Final = 2
+# Full nodes tried for one pod, and pod classes tried on each of them.
+_SWAP_NODES: Final = 3
+_SWAP_PARTNERS: Final = 4
+# The rest of the time is for the replay.
+_SEARCH_SHARE: Final = 0.6
+
+
+def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -> None:
+    """Move the plan's new pods to their `baseline` nodes, or to nodes with better scores."""
+    if all(baseline.get(pod) == node for pod, node in plan.outcome.placed.items()):
+        return
+    search = _Relocation(plan, baseline)
+    search.run(deadline.fraction(_SEARCH_SHARE))
+
+    def apply(edits: Sequence[Edit]) -> bool:
+        nodes = {pod: node for edit in edits for pod, node in edit.items()}
+        stale = {key for pod in nodes for key in search.claims.get(pod, ())}
+        old = plan.outcome
+        chosen = {key: devices for key, devices in old.allocations.items() if key not in stale}
+        moves = [Bind(m.pod, nodes.get(m.pod, m.node)) if isinstance(m, Bind) else m for m in old.moves]
+        # A moved pod may need the place of a victim or of a device choice that comes later in the plan.
+        moved_last = sorted(moves, key=lambda move: isinstance(move, Bind) and move.pod in nodes)
+        victims_first = sorted(moved_last, key=lambda move: isinstance(move, Bind))
+        orders = (victims_first, moved_last) if old.victims else (moved_last,)
+        return any(plan.revise(order, chosen) for order in orders)
+
+    refused(search.edits, apply, deadline)
+
+
+class _Relocation:
+    """The end state of a plan, and the edits made to it."""
+
+    def __init__(self, plan: Candidate, baseline: Mapping[int, int]) -> None:
+        self._cluster = cluster = plan.cluster
+        self._baseline = baseline
+        self._state = end_state(cluster, plan.outcome)
+        self._placed = plan.outcome.placed
+        self.edits: list[Edit] = []
+        self.claims: dict[int, list[str]] = {}
+        self._victims: dict[int, list[int]] = {}
+        for victim, preemptor in plan.outcome.victims.items():
+            node = preemptor_nodes(cluster, victim)[0] if preemptor is None else self._placed[preemptor]
+            self._victims.setdefault(node, []).append(victim)
+        for key in plan.outcome.allocations:
+            assert self._state.claims is not None
+            consumers = self._state.claims.reserved.get(key, ())
+            if len(consumers) == 1 and isinstance(pod := next(iter(consumers)), int):
+                self.claims.setdefault(pod, []).append(key)
+        self._movable = dict.fromkeys(self._unshared())
+
+    def _unshared(self) -> Iterable[int]:
+        """Yield the new pods that share no claim; a shared claim ties its pods to where it was bound."""
+        pods = self._cluster.pods
+        volumes = {
+            i: [
+                (pods[i].namespace, volume.persistent_volume_claim.claim_name)
+                for volume in pods[i].pod.spec.volumes
+                if volume.persistent_volume_claim is not None
+            ]
+            for i in self._placed
+        }
+        bound = {
+            (c.namespace, c.name)
+            for c in self._cluster.snapshot.persistent_volume_claims
+            if c.spec.volume_name
+        }
+        users = Counter(key for keys in volumes.values() for key in keys if key not in bound)
+        for i in self._placed:
+            private = len(self.claims.get(i, ())) >= len(pods[i].pod.spec.resource_claims)
+            if private and all(users[key] <= 1 for key in volumes[i]):
+                yield i
+
+    def run(self, deadline: Deadline) -> None:
+        """Revisit each pod, those with soft constraints first."""
+        self._rename()
+        soft = dict.fromkeys(i for i in self._movable if has_soft_constraints(self._cluster, i))
+        plain = [i for i in self._movable if i not in soft]
+        for _ in range(_PASSES):
+            before = len(self.edits)
+            for pods in (soft, plain):
+                for step in (self._follow_baseline, self._follow_scores):
+                    for pod in pods:
+                        if deadline.expired:
+                            return
+                        if self._baseline.get(pod) != self._node(pod):
+                            step(pod)
+            if len(self.edits) == before:
+                return
+
+    def _node(self, pod: int) -> int:
+        return int(self._state.node_of[pod])
+
+    def _rename(self) -> None:
+        """Permute equivalent pods so that as many as possible have their baseline node."""
+        classes: dict[int, list[int]] = {}
+        for pod in self._movable:
+            if pod not in self.claims and self._baseline.get(pod) != self._node(pod):
+                classes.setdefault(self._cluster.pods[pod].cls, []).append(pod)
+        for pods in classes.values():
+            slots = Counter(map(self._node, pods))
+            edit: Edit = {}
+            for pod in pods:
+                if slots[node := self._baseline.get(pod, -1)] > 0:
+                    slots[node] -= 1
+                    edit[pod] = node
+            if edit:
+                edit.update(zip([pod for pod in pods if pod not in edit], slots.elements(), strict=True))
+                for pod in pods:
+                    self._state.take_back(pod)
+                for pod, node in edit.items():
+                    self._state.place(pod, node)
+                self.edits.append(edit)
+
+    def _follow_baseline(self, pod: int) -> None:
+        node = self._baseline.get(pod)
+        if node is None or self._move({pod: node}):
+            return
+        here = self._node(pod)
+        for other in self._partners(pod, node):
+            indifferent = self._baseline.get(other) == here or not has_soft_constraints(self._cluster, other)
+            if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: here}):
+                return
+
+    def _follow_scores(self, pod: int) -> None:
+        here, framework = self._node(pod), framework_for(self._cluster, pod)
+        nodes, scores = self._scores(pod, None)
+        if scores.max() > scores[nodes == here][0]:
+            self._move({pod: int(nodes[scores.argmax()])})
+        if not has_soft_constraints(self._cluster, pod):
+            return
+        here = self._node(pod)
+        nodes, scores = self._scores(pod, framework.static_mask(pod))
+        gains = scores - scores[nodes == here][0]
+        better = (k for k in np.argsort(-gains, kind="stable").tolist() if gains[k] > 0)
+        occupied = (k for k in better if self._partners(pod, int(nodes[k])))
+        for _, k in zip(range(_SWAP_NODES), occupied, strict=False):
+            there = int(nodes[k])
+            for other in self._partners(pod, there):
+                if self._loss(other, here) < gains[k] and self._move({pod: there, other: here}):
+                    return
+
+    def _loss(self, pod: int, node: int) -> int:
+        """Return how much the pod's score for soft constraints drops if it moves to a node."""
+        if not has_soft_constraints(self._cluster, pod):
+            return 0
+        nodes, scores = self._scores(pod, framework_for(self._cluster, pod).static_mask(pod))
+        return int(scores[nodes == self._node(pod)].sum() - scores[nodes == node].sum())
+
+    def _scores(self, pod: int, among: Bools | None) -> tuple[Ints, Ints]:
+        """Score the feasible nodes by all plugins, or the nodes in `among` by soft constraints only."""
+        state, here = self._state, self._node(pod)
+        framework, devices = framework_for(self._cluster, pod), self._devices(pod)
+        state.take_back(pod)
+        nodes = framework.bindable(state, pod) if among is None else np.flatnonzero(among)
+        nodes = nodes[self._allowed(pod, here)[nodes]]
+        nodes = np.append(nodes[nodes != here], here)
+        by_plugin = framework.score(state, pod, nodes) if len(nodes) > 1 else {}
+        state.place(pod, here, devices)
+        total = np.zeros(len(nodes), dtype=np.int64)
+        for name, scores in () if isinstance(by_plugin, Status) else by_plugin.items():
+            if among is None or name in _SOFT_PLUGINS:
+                total += scores
+        return nodes, total
+
+    def _devices(self, pod: int) -> dict[str, Allocation]:
+        held = {} if self._state.claims is None else self._state.claims.allocations
+        return {key: held[key] for key in self.claims.get(pod, ()) if key in held}
+
+    def _partners(self, pod: int, node: int) -> Collection[int]:
+        pods = self._cluster.pods
+        found = {pods[i].cls: i for i in self._state.pods_on(node) if i in self._movable}
+        found.pop(pods[pod].cls, None)
+        return list(found.values())[:_SWAP_PARTNERS]
+
+    def _allowed(self, pod: int, origin: int) -> Bools:
+        """Return the nodes that keep the domains on which tiers or other pods depend; the pod is unbound."""
+        cluster = self._cluster
+        allowed = nodes_for_member(cluster, self._state, pod)
+        keys = [constraint.topology_key for constraint in fallen_back_constraints(cluster, pod)]
+        keys += [terms.term.topology_key for terms in groups_about(cluster, "required_affinity", pod)]
+        if (group := group_of(cluster, pod)) is not None:
+            keys += [
+                key for g in (group, *above(cluster, group)) for key in g.topology_keys + g.preferred_keys
+            ]
+        for key in keys:
+            ids = cluster.domains(key).ids
+            allowed = allowed & (ids == ids[origin])
+        return allowed
+
+    def _move(self, edit: Edit) -> bool:
+        """Apply an edit if the filters pass and each victim keeps a preemptor."""
+        cluster, state = self._cluster, self._state
+        before = {pod: (self._node(pod), self._devices(pod)) for pod in edit}
+        for pod in edit:
+            state.take_back(pod)
+        done = []
+        for pod, node in edit.items():
+            if not fits(cluster, state, pod, node) or not self._allowed(pod, before[pod][0])[node]:
+                break
+            apply_moves(cluster, state, [Bind(pod, node)])
+            done.append(pod)
+        if len(done) == len(edit) and all(self._has_preemptors(node) for node, _ in before.values()):
+            self.edits.append(edit)
+            return True
+        for pod in reversed(done):
+            state.take_back(pod)
+        for pod, (node, devices) in before.items():
+            state.place(pod, node, devices)
+        return False
+
+    def _has_preemptors(self, node: int) -> bool:
+        new = [i for i in self._state.pods_on(node) if i in self._placed]
+        return all(any(serves(self._cluster, i, v) for i in new) for v in self._victims.get(node, ()))

@@ -1,0 +1,153 @@
+"""Reprieve victims until none can stay without making the plan inadmissible.
+
+Most victims are needed for a reason on their own node, which is cheap to test. The others are taken out of
+the plan together, and the plan is replayed. A group that is evicted whole is reprieved whole.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from ...encoders.build import build_problem
+from ...framework.cycle.runtime import framework_for
+from ...framework.dra.extended import requested
+from ...framework.plugins.node_resources_fit import wanted_room
+from ...framework.rules.eviction_units import unit_group
+from ...framework.state.moves import Bind, Deallocate
+from ...framework.state.state import NO_ALLOCATIONS, State
+from ...framework.vocabulary import names
+from ..deadline import NEVER
+from ..ordering.assignment import Assignment
+from ..ordering.sequencer import Sequencer
+from ..plans.apply import apply_moves, refused_devices
+from .candidate import refused
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.cluster import Cluster
+    from ..plans.outcome import Outcome
+    from .candidate import Candidate
+
+Unit = tuple[int, ...]
+
+# For plans of up to this many steps, other orders of the steps are searched as well.
+_FEW_STEPS: Final = 40
+
+
+def reprieve(plan: Candidate) -> None:
+    """Remove needless evictions from a plan, the most expensive first."""
+    trial = _Trial(plan)
+    needed: set[Unit] = set()
+    while units := [unit for unit in _units(plan) if unit not in needed]:
+        if len(plan.outcome.moves) > _FEW_STEPS:
+            units = list(filter(_NodeCheck(plan.cluster, plan.outcome).put_back, units))
+        if not units:
+            return
+        left = refused(units, trial.without)
+        # A pod that stays can raise a spread minimum, so earlier refusals no longer hold.
+        needed = needed.union(left) if len(left) == len(units) else set()
+
+
+def _units(plan: Candidate) -> list[Unit]:
+    pods = plan.cluster.pods
+    victims = sorted(
+        (v for v in plan.outcome.victims if not pods[v].terminating),
+        key=lambda v: (-pods[v].priority, v not in plan.value.violates, pods[v].usage, v),
+    )
+    return list(dict.fromkeys(g.unit if (g := unit_group(plan.cluster, v)) else (v,) for v in victims))
+
+
+class _Trial:
+    """Tries a plan without some of its evictions."""
+
+    def __init__(self, plan: Candidate) -> None:
+        self._plan = plan
+
+    @cached_property
+    def _sequencer(self) -> Sequencer:
+        return Sequencer(build_problem(self._plan.cluster), limit=1_000)
+
+    def without(self, units: Sequence[Unit]) -> bool:
+        """Let these victims stay if the plan remains admissible, with the same devices or with others."""
+        plan, outcome = self._plan, self._plan.outcome
+        staying = {v for unit in units for v in unit}
+        moves = [m for m in outcome.moves if isinstance(m, Deallocate) or m.pod not in staying]
+        if any(plan.revise(moves, chosen) for chosen in _device_choices(outcome)):
+            return True
+        if len(units) > 1 or len(outcome.moves) > _FEW_STEPS:
+            return False
+        if not _NodeCheck(plan.cluster, outcome).has_capacity(units[0][0]):
+            return False
+        claims = tuple(move.claim for move in moves if isinstance(move, Deallocate))
+        rest = Assignment(outcome.placed, frozenset(outcome.victims) - staying, outcome.allocations, claims)
+        order = self._sequencer.order(rest, NEVER).moves
+        return order is not None and plan.revise(order, outcome.allocations)
+
+
+def _device_choices(outcome: Outcome) -> Iterable[Mapping[str, Allocation]]:
+    return (outcome.allocations, NO_ALLOCATIONS) if outcome.allocations else (NO_ALLOCATIONS,)
+
+
+class _NodeCheck:
+    """Tests victims against the new pods of their own node, in the state with all victims gone."""
+
+    def __init__(self, cluster: Cluster, outcome: Outcome) -> None:
+        self._cluster, self._outcome = cluster, outcome
+        self._state = State.initial(cluster)
+        self._devices: dict[int, dict[str, Allocation]] = {}
+        if (claims := self._state.claims) is not None:
+            for key, allocation in claims.allocations.items():
+                for pod in claims.reserved.get(key, ()):
+                    if isinstance(pod, int):
+                        self._devices.setdefault(pod, {})[key] = allocation
+        apply_moves(cluster, self._state, (move for move in outcome.moves if not isinstance(move, Bind)))
+        self._new: dict[int, list[int]] = {}
+        for pod, node in outcome.placed.items():
+            self._new.setdefault(node, []).append(pod)
+
+    def put_back(self, unit: Unit) -> bool:
+        """Put victims back unless that makes a filter reject a new pod on their nodes."""
+        if not all(map(self.has_capacity, unit)):
+            return False
+        state, pods = self._state, self._cluster.pods
+        nodes = {pods[v].initial_node for v in unit}
+        before = {node: self._rejected(node, self._outcome.allocations) for node in nodes}
+        for v in unit:
+            held = () if state.claims is None else state.claims.allocations
+            lost = {key: devices for key, devices in self._devices.get(v, {}).items() if key not in held}
+            state.place(v, pods[v].initial_node, lost)
+        choices = _device_choices(self._outcome)
+        if any(all(self._rejected(node, chosen) <= before[node] for node in nodes) for chosen in choices):
+            return True
+        for v in reversed(unit):
+            state.take_back(v)
+        return False
+
+    def has_capacity(self, victim: int) -> bool:
+        """Whether the victim's node has the resources for it and for the new pods."""
+        cluster, node = self._cluster, self._cluster.pods[victim].initial_node
+        free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
+        wanted = (wanted_room(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
+        totals = map(sum, zip(*filter(None, wanted), strict=True))
+        return all(total <= max(left, 0) for total, left in zip(totals, free.tolist(), strict=False))
+
+    def _rejected(self, node: int, chosen: Mapping[str, Allocation]) -> set[int]:
+        """Bind the node's new pods, and undo it. Spread depends on other nodes and is left to the replay."""
+        cluster, state = self._cluster, self._state
+        bound, rejected = [], set()
+        for pod in self._new.get(node, ()):
+            status = framework_for(cluster, pod).filter_node(state, pod, node)
+            if status.ok and not (chosen and refused_devices(cluster, state, pod, node, chosen)):
+                apply_moves(cluster, state, [Bind(pod, node)], chosen)
+            elif status.plugin == names.POD_TOPOLOGY_SPREAD:
+                state.place(pod, node)
+            else:
+                rejected.add(pod)
+                continue
+            bound.append(pod)
+        for pod in reversed(bound):
+            state.take_back(pod)
+        return rejected

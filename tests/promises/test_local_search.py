@@ -1,0 +1,87 @@
+"""Local search, the pool relaxation and the final passes, on rounds of every constraint family."""
+
+from dataclasses import replace
+from itertools import count
+from random import Random
+
+import pytest
+from support.device_rounds import small_mixed, tiny_devices, tiny_mixed
+from support.group_rounds import small_groups, tiny_groups
+from support.guard_rounds import tiny_guards
+from support.limit_rounds import tiny_limits
+from support.oracle.exhaustive import best_plan
+from support.profile_rounds import tiny_profiled
+from support.proof import OPTIONS, check_optimal
+from support.search_params import search_with
+from support.strategies import small, tiny
+from support.sweeps import few_or_all
+from support.tree_rounds import tiny_trees
+from support.volume_rounds import small_volumes, tiny_volumes
+from support.whole_rounds import tiny_wholes
+
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules.supported import unsupported
+from kubestow.framework.state.moves import Deallocate
+from kubestow.solver.api import solve_round
+from kubestow.solver.bounds.pool_relaxation import PoolRelaxation
+from kubestow.solver.deadline import NEVER, use_clock
+from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.plans.replay import follow, inadmissible
+from kubestow.solver.polish import reprieve
+from kubestow.solver.search import tier_search
+
+TINY = (
+    tiny,
+    tiny_guards,
+    tiny_groups,
+    tiny_devices,
+    tiny_mixed,
+    tiny_volumes,
+    tiny_wholes,
+    tiny_trees,
+    tiny_limits,
+    tiny_profiled,
+)
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", range(50000, 50000 + few_or_all(3, 150)))
+def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
+    search_with(monkeypatch, quick_share=0.0, small_model=0)
+    monkeypatch.setattr(tier_search, "loosely_tied", lambda problem: False)
+    snapshot = make(seed)
+    if any(unsupported(build_cluster(snapshot))):
+        pytest.skip("the profile is refused")
+    check_optimal(snapshot)
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", range(60000, 60000 + few_or_all(5, 200)))
+def test_the_exhaustive_optimum_never_beats_a_pool_bound(make, seed):
+    cluster = build_cluster(make(seed))
+    best, pools, held = best_plan(cluster, "none").tiers, PoolRelaxation(build_problem(cluster)), []
+    for tier in valuate(cluster, Outcome()).tiers:
+        value = best.get(tier.name, (None, 0))[1]
+        bound = pools.bound(tier.name, held, NEVER)
+        assert bound is None or (value <= bound if tier.sense == "max" else value >= bound), tier.name
+        held.append((tier.name, value))
+
+
+@pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])
+@pytest.mark.parametrize("seed", range(few_or_all(6, 100)))
+def test_no_victim_can_stay_wherever_the_search_stops(make, seed, monkeypatch):
+    """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
+    if seed % 2:
+        search_with(monkeypatch, small_model=0)
+        monkeypatch.setattr(reprieve, "_FEW_STEPS", 0)
+    ticks = count()
+    with use_clock(lambda: next(ticks) / 1000):
+        solved = solve_round(make(seed), replace(OPTIONS, time_limit=Random(seed).randint(1, 300) / 1000))
+    cluster, outcome = solved.cluster, solved.outcome
+    assert solved.plan.stats.verified
+    for victim in outcome.victims if outcome.admissible else ():
+        moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod != victim]
+        needed = follow(cluster, moves, outcome.allocations).fault or any(inadmissible(cluster, moves))
+        assert needed or cluster.pods[victim].terminating, cluster.pods[victim].key

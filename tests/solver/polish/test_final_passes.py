@@ -1,0 +1,91 @@
+"""The reprieve of needless victims, and the relocation of new pods by their scores."""
+
+import pytest
+from support.builders import cluster, node, pod
+from support.proof import solve_and_replay
+
+from kubestow.framework.build import build_cluster
+from kubestow.framework.measures.soft_constraints import unmet_soft_constraints
+from kubestow.framework.state.moves import Bind, Leave, Mark
+from kubestow.solver.deadline import NEVER
+from kubestow.solver.ordering.deferring import attempt
+from kubestow.solver.plans.objective import end_state, valuate
+from kubestow.solver.polish import reprieve
+from kubestow.solver.polish.candidate import Candidate, refused
+from kubestow.solver.polish.relocation import relocate
+
+WEB = pod("web").label(app="web").req(cpu="1")
+
+
+def plan_of(*objects, nodes):
+    """Return the plan that evicts every running pod and binds the queue to these nodes."""
+    index = build_cluster(cluster(*objects))
+    moves = [step(i) for i in index.bound for step in (Mark, Leave)]
+    outcome = attempt(index, [*moves, *map(Bind, index.pending, nodes)]).outcome()
+    return Candidate(index, outcome, valuate(index, outcome), "none")
+
+
+def unmet(plan):
+    counts = unmet_soft_constraints(plan.cluster, end_state(plan.cluster, plan.outcome), plan.outcome.placed)
+    return {kind: count for kind, count in counts if count}
+
+
+@pytest.mark.parametrize("few_steps", [0, 40])
+@pytest.mark.parametrize(
+    "new",
+    [
+        WEB.req(cpu="3"),
+        WEB.host_port(80),
+        WEB.anti("hostname", {"app": "old"}),
+        WEB.spread("zone", select={"app": "old"}),
+    ],
+    ids=["cpu", "port", "anti-affinity", "spread"],
+)
+def test_only_needed_victims_stay_evicted(new, few_steps, monkeypatch):
+    monkeypatch.setattr(reprieve, "_FEW_STEPS", few_steps)
+    old = pod("old").label(app="old").host_port(80).req(cpu="2").on("a")
+    bystander = pod("bystander").req(cpu="1").priority(1).on("a")
+    nodes = node("a", zone="1"), node("b", zone="2")
+    plan = plan_of(*nodes, old, bystander, new.label(app="old").priority(10), nodes=[0])
+    reprieve.reprieve(plan)
+    assert [plan.cluster.pods[v].key for v in plan.outcome.victims] == ["default/old"]
+
+
+@pytest.mark.parametrize(
+    "replica, before",
+    [
+        (WEB.wish_apart(100, "hostname", {"app": "web"}), {"pod_anti_affinity": 2}),
+        (WEB.spread("zone", when="ScheduleAnyway"), {"topology_spread": 1}),
+        (WEB.wish_nodes(100, "zone", "In", "2"), {"node_affinity": 2}),
+    ],
+)
+@pytest.mark.parametrize("fillers", [0, 2], ids=["by relocation", "by a swap"])
+def test_soft_constraints_are_met(replica, before, fillers):
+    nodes = node("a", zone="1", cpu="2"), node("b", zone="2", cpu="2")
+    others = [pod(f"other-{k}").req(cpu="1") for k in range(fillers)]
+    plan = plan_of(*nodes, replica.times(2), *others, nodes=[0, 0, 1, 1])
+    costs = plan.value.costs
+    assert unmet(plan) == before
+    relocate(plan, {}, NEVER)
+    assert (unmet(plan), plan.value.costs) == ({}, costs)
+
+
+def test_pods_leave_a_node_with_a_soft_taint():
+    plan = plan_of(node("a").taint("old", effect="PreferNoSchedule"), node("b"), WEB, nodes=[0])
+    assert unmet(plan) == {"taints": 1}
+    relocate(plan, {}, NEVER)
+    assert plan.outcome.placed == {0: 1}
+
+
+def test_pods_keep_greedys_node_if_that_costs_nothing():
+    tight = [node(f"tight-{k}", cpu="2").label(pool="tight") for k in range(2)]
+    packed = [pod(f"p{k}").req(cpu=cpu).select(pool="tight") for k, cpu in enumerate("112")]
+    spare = [node(f"spare-{k}").label(pool="spare") for k in range(3)]
+    plans = solve_and_replay(cluster(*tight, *spare, *packed, WEB.select(pool="spare").times(5)))
+    ours, theirs = ({p: n for p, n in plan.placed().items() if "web" in p} for plan in plans)
+    assert [len(plan.placed()) for plan in plans] == [8, 7]
+    assert ours == theirs
+
+
+def test_bisection_isolates_the_edits_that_fail():
+    assert refused(range(9), lambda edits: {2, 7}.isdisjoint(edits)) == [2, 7]

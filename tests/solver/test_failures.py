@@ -1,0 +1,75 @@
+"""An internal error of a search step does not cost the user the plan."""
+
+import json
+
+import pytest
+from click.testing import CliRunner
+
+import kubestow as ks
+from kubestow.cli import main
+from kubestow.framework.state.moves import Bind
+from kubestow.models.errors import BoundContradiction
+from kubestow.solver.failures import STRICT
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.search.tier_search import Search
+
+INSTANCE = "zone-spread-dead-end"
+
+
+def broken(*arguments, **keywords):
+    raise ValueError("no domain")
+
+
+@pytest.fixture
+def lenient(monkeypatch):
+    monkeypatch.delenv(STRICT)
+    return monkeypatch
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        "search.tier_search.Search._construct",
+        "search.phases._search_whole",
+        "decomposition.search.find_parts",
+        "polish.finishing.relocate",
+    ],
+)
+def test_the_plan_is_printed_with_the_cause(step, lenient):
+    lenient.setattr(f"kubestow.solver.{step}", broken)
+    result = CliRunner().invoke(main, ["solve", INSTANCE, "-o", "json", "--time-limit", "1"])
+    plan = json.loads(result.stdout)
+    assert result.exit_code == 0
+    assert plan["stats"]["verified"]
+    assert plan["bindings"]
+    assert all(tier["bound"] is not None for tier in plan["tiers"])
+    assert plan["notes"][0].startswith("internal error: ValueError: no domain")
+    assert "internal error" in result.stderr
+
+
+def test_a_planner_reports_the_errors_of_its_rounds(lenient):
+    lenient.setattr("kubestow.solver.decomposition.search.find_parts", broken)
+    assert any("internal error" in note for note in ks.fit(INSTANCE, "shop/gateway").notes)
+
+
+def test_an_invalid_candidate_is_refused_when_it_is_offered(lenient):
+    def overbook(search):
+        pending = search.problem.cluster.pending
+        search.state.offer(Outcome(tuple(Bind(i, 0) for i in pending), dict.fromkeys(pending, 0)))
+
+    lenient.setattr(Search, "_construct", overbook)
+    plan = ks.solve(INSTANCE).plan
+    assert plan.status == "OPTIMAL"
+    assert "a candidate plan fails its replay" in plan.notes[0]
+
+
+def test_a_contradicted_bound_stays_fatal(lenient):
+    lenient.setattr(Search, "_construct", lambda search: search.state.incumbent.tell("fallback", 5))
+    with pytest.raises(BoundContradiction):
+        ks.solve(INSTANCE)
+
+
+def test_errors_are_fatal_in_tests(monkeypatch):
+    monkeypatch.setattr(Search, "_construct", broken)
+    with pytest.raises(ValueError, match="no domain"):
+        ks.solve(INSTANCE)
