@@ -339,6 +339,7 @@ RENAMED: Final[dict[str, str]] = {
     "solver.plans:build_plan": "solver.plans.document:build_plan",
     "solver.plans:fallbacks_of": "solver.plans.document:fallbacks_of",
     "solver.search.domain_relaxation:FromAfar": "DomainRelaxation",
+    "instances.what_if.nodes:HOST": "models.lifecycle.node_factory:HOST",
     "solver.search:Search": "solver.search.tier_search:Search",
 }
 """`module:OldName` to `NewName`, or to `other.module:Name` if the name left the module.

@@ -11,17 +11,16 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain, count, islice
-from uuid import NAMESPACE_URL, uuid5
 
 from ..models.errors import InputError
 from ..models.kubernetes.annotations import COMPLETION_INDEX, REVISION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
-from ..models.kubernetes.defaulting import default_pod
 from ..models.kubernetes.label_selectors import LabelSelector, int64
-from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
-from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, PodTemplateSpec
-from ..models.kubernetes.storage import PersistentVolumeClaim
-from ..models.kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
+from ..models.lifecycle.jobs import job_labels
+from ..models.lifecycle.owners import owned_by
+from ..models.lifecycle.pod_factory import from_template
 from ..models.validation import faults
 from .crowds import MOST_PODS
 from .parsing.objects import Objects, first_few
@@ -173,50 +172,6 @@ class _Pods:
                 yield name
 
 
-def _uid(kind: str, namespace: str, name: str) -> str:
-    return str(uuid5(NAMESPACE_URL, f"kubestow:{kind}/{namespace}/{name}"))
-
-
-def _made_by(owner: KubeObject, kind: str, name: str, labels: Mapping[str, str]) -> ObjectMeta:
-    reference = OwnerReference(
-        api_version=owner.api_version,
-        kind=owner.kind,
-        name=owner.name,
-        uid=owner.metadata.uid,
-        controller=True,
-    )
-    return ObjectMeta(
-        name=name,
-        namespace=owner.namespace,
-        uid=_uid(kind, owner.namespace, name),
-        labels=dict(labels),
-        creation_timestamp=owner.metadata.creation_timestamp,
-        owner_references=(reference,),
-    )
-
-
-def _pod(
-    owner: KubeObject,
-    template: PodTemplateSpec,
-    name: str,
-    *,
-    labels: Mapping[str, str] | None = None,
-    annotations: Mapping[str, str] | None = None,
-    spec: PodSpec | None = None,
-) -> Pod:
-    labels = {**template.metadata.labels, **(labels or {})}
-    meta = _made_by(owner, "Pod", name, labels).model_copy(
-        update={"annotations": {**template.metadata.annotations, **(annotations or {})}}
-    )
-    # Defaults come before the uid: a pod with one counts as stored.
-    fresh = Pod(
-        metadata=meta.model_copy(update={"uid": ""}),
-        spec=spec or template.spec,
-        status=PodStatus(phase="Pending"),
-    )
-    return default_pod(fresh).model_copy(update={"metadata": meta})
-
-
 def _of_replica_set(objects: Objects, pods: _Pods, file: str, item: ReplicaSet) -> _Maker:
     owner = item.metadata.controller
     owned = owner is not None and objects.has(owner.kind, f"{item.namespace}/{owner.name}")
@@ -224,7 +179,7 @@ def _of_replica_set(objects: Objects, pods: _Pods, file: str, item: ReplicaSet) 
 
     def make(number: int) -> None:
         for name in pods.new_names(item, number):
-            objects.include(file, _pod(item, item.spec.template, name))
+            objects.include(file, from_template(item, item.spec.template, name))
 
     return _Maker(file, item, "spec.replicas", missing, make)
 
@@ -240,16 +195,19 @@ def _of_deployment(objects: Objects, pods: _Pods, file: str, deployment: Deploym
         newest = max(owned, key=_revision) if owned else _first_replica_set(deployment)
         if not owned and not objects.has("ReplicaSet", newest.key):
             objects.include(file, newest)
+        template = (newest if deployment.spec.paused else deployment).spec.template
+        labels = newest.spec.template.metadata.labels | template.metadata.labels
         for name in pods.new_names(deployment, number):
-            objects.include(file, _pod(newest, newest.spec.template, name))
+            objects.include(file, from_template(newest, template, name, labels))
 
     return _Maker(file, deployment, "spec.replicas", missing, make)
 
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:
     spec = deployment.spec
+    meta = owned_by(deployment, deployment.name, spec.template.metadata.labels, "ReplicaSet")
     return ReplicaSet(
-        metadata=_made_by(deployment, "ReplicaSet", deployment.name, spec.template.metadata.labels),
+        metadata=meta.model_copy(update={"creation_timestamp": deployment.metadata.creation_timestamp}),
         spec=ReplicaSetSpec(replicas=spec.replicas, selector=spec.selector, template=spec.template),
     )
 
@@ -275,33 +233,21 @@ def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> 
 
 
 def _include_ordinal(objects: Objects, file: str, stateful_set: StatefulSet, ordinal: int) -> None:
-    """Add one pod of a StatefulSet, with the claims that it lacks."""
-    spec, namespace = stateful_set.spec, stateful_set.namespace
+    """Add one pod of a StatefulSet; the pod factory adds its claims."""
     name = f"{stateful_set.name}-{ordinal}"
-    volumes = {volume.name: volume for volume in spec.template.spec.volumes}
-    for template in spec.volume_claim_templates:
-        claim = f"{template.name}-{name}"
-        source = PersistentVolumeClaimVolumeSource(claim_name=claim)
-        volumes[template.name] = Volume(name=template.name, persistent_volume_claim=source)
-        if not objects.has("PersistentVolumeClaim", f"{namespace}/{claim}"):
-            uid = _uid("PersistentVolumeClaim", namespace, claim)
-            change = {"name": claim, "namespace": namespace, "uid": uid}
-            meta = template.metadata.model_copy(update=change)
-            objects.include(file, PersistentVolumeClaim(metadata=meta, spec=template.spec))
     labels = {
         "apps.kubernetes.io/pod-index": str(ordinal),
         "statefulset.kubernetes.io/pod-name": name,
     }
-    pod_spec = spec.template.spec.model_copy(update={"volumes": tuple(volumes.values())})
-    objects.include(file, _pod(stateful_set, spec.template, name, labels=labels, spec=pod_spec))
+    objects.include(file, from_template(stateful_set, stateful_set.spec.template, name, labels=labels))
 
 
 def _of_job(objects: Objects, pods: _Pods, file: str, job: Job) -> _Maker:
-    labels = {"batch.kubernetes.io/job-name": job.name, "job-name": job.name}
+    labels = job_labels(job)
 
     def make(number: int) -> None:
         for name in pods.new_names(job, number):
-            objects.include(file, _pod(job, job.spec.template, name, labels=labels))
+            objects.include(file, from_template(job, job.spec.template, name, labels=labels))
 
     def make_indexed(number: int) -> None:
         taken = pods.indexes(job)
@@ -310,7 +256,7 @@ def _of_job(objects: Objects, pods: _Pods, file: str, job: Job) -> _Maker:
             name = f"{job.name}-{index}"
             if objects.has("Pod", f"{job.namespace}/{name}"):
                 name = next(pods.new_names(job, 1))
-            pod = _pod(
+            pod = from_template(
                 job,
                 job.spec.template,
                 name,

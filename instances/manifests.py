@@ -5,12 +5,14 @@ defaults are filled in, priorities are resolved, missing budget statuses are com
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from ..models.kubernetes.budgets import Scales, fill_status
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.kubernetes.controllers import (
@@ -45,6 +47,7 @@ from ..models.kubernetes.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.memory import no_collection
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
@@ -143,6 +146,7 @@ def snapshot_of(
 def _assemble(
     objects: Objects, name: str, now: datetime | None, expand: bool, feature_gates: FeatureGates | None
 ) -> Snapshot:
+    existing = len(objects.of(Pod))
     if expand:
         expand_controllers(objects)
     if now is None:
@@ -157,7 +161,7 @@ def _assemble(
         stateful_sets=objects.of(StatefulSet),
         replication_controllers=objects.of(ReplicationController),
     )
-    return Snapshot(
+    snapshot = Snapshot(
         name=name,
         now=now.astimezone(UTC),
         feature_gates=feature_gates or FeatureGates(),
@@ -197,4 +201,11 @@ def _assemble(
         csi_drivers=objects.of(CSIDriver),
         csi_storage_capacities=objects.of(CSIStorageCapacity),
         volume_attachments=objects.of(VolumeAttachment),
+        limit_ranges=objects.of(LimitRange),
+        resource_quotas=objects.of(ResourceQuota),
+        runtime_classes=objects.of(RuntimeClass),
     )
+    if len(pods) == existing:
+        return snapshot
+    snapshot, rejections = with_new_pods(replace(snapshot, pods=pods[:existing]), pods[existing:])
+    return replace(snapshot, notes=(*snapshot.notes, *rejections))

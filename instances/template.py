@@ -1,22 +1,38 @@
-"""What `kubestow fit` copies: a Pod of a file or of the instance, with its gang if it is a member of one."""
+"""What `kubestow fit` copies: a pod or a workload's pod, from a file or the instance, with its gang."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar, get_args
 
 from ..models.errors import InputError, KubestowError
 from ..models.inputs.template import Template
 from ..models.kubernetes.admission import PriorityClasses, admit
-from ..models.kubernetes.pod import Pod
-from ..models.kubernetes.scheduling import PodGroup
+from ..models.kubernetes.admission_policies import RuntimeClass
+from ..models.kubernetes.controllers import Job
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod, PodTemplateSpec
+from ..models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
+from ..models.kubernetes.scheduling import PodGroup, PriorityClass
+from ..models.kubernetes.storage import PersistentVolumeClaim
+from ..models.lifecycle.daemons import pinned_to
+from ..models.lifecycle.jobs import job_labels
+from ..models.lifecycle.owners import PodOwner, owner_key
+from ..models.lifecycle.pod_factory import PodFactory, from_template
+from .parsing.documents import read_documents
 from .parsing.files import read_files
 from .parsing.objects import Objects
+from .raw_objects import plain
+from .what_if.references import find, names_kind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
     from ..models.snapshot import Snapshot
+
+
+_Object = TypeVar("_Object", bound=KubeObject)
 
 
 def load_template(path: str | Path, snapshot: Snapshot) -> Template:
@@ -25,24 +41,69 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     Raises
     ------
     InputError
-        For anything that the API server would refuse, and where the file is not one Pod, or with its gang.
+        For anything that the API server would refuse, and where the file does not have one pod template.
     """
     objects = Objects()
     name = str(path)
     for file, content in read_files([path]):
         objects.add_file(file, content)
-    pods, groups = objects.of(Pod), objects.of(PodGroup)
-    if len(pods) != 1:
-        raise InputError(name, "", "", f"has {len(pods)} Pods; what is needed is one, the template")
+        for document in read_documents(file, content) if objects.ignored["CronJob"] else ():
+            for job in _cron_jobs(plain(document)):
+                objects.add(file, job, "spec.jobTemplate")
+    groups = objects.of(PodGroup)
+    sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
+        item for kind in get_args(PodOwner) for item in objects.of(kind) if not objects.has(*owner_key(item))
+    ]
+    if len(sources) != 1:
+        raise InputError(
+            name, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
+        )
     if len(groups) > 1:
         raise InputError(name, "", "", f"has {len(groups)} PodGroups; what is needed is one, the gang")
+    templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
+    claims = (
+        *_missing(objects.of(ResourceClaim), snapshot.resource_claims),
+        *_missing(objects.of(PersistentVolumeClaim), snapshot.persistent_volume_claims),
+    )
+    snapshot = replace(
+        snapshot,
+        resource_claim_templates=(*snapshot.resource_claim_templates, *templates),
+        priority_classes=(*snapshot.priority_classes, *objects.of(PriorityClass)),
+        runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
+    )
     classes = PriorityClasses(snapshot.priority_classes)
-    pod = admit(pods[0], classes, name)
+    pod = _new_pod(sources[0], snapshot, name)
     admitted = [admit(group, classes, name) for group in groups]
     if admitted and _group_of(pod) != admitted[0].key:
         words = f"names no member of PodGroup {admitted[0].key}; its podGroupName would be {admitted[0].name}"
         raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
-    return _template(name, pod, admitted, snapshot)
+    return replace(
+        _template(name, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
+    )
+
+
+def _missing(objects: Iterable[_Object], existing: Iterable[_Object]) -> tuple[_Object, ...]:
+    keys = {item.key for item in existing}
+    return tuple(item for item in objects if item.key not in keys)
+
+
+def _cron_jobs(document: object) -> Iterator[dict[str, object]]:
+    """Yield the Job that each CronJob in a document creates."""
+    match document:
+        case {"kind": "CronJob", "metadata": meta, "spec": {"jobTemplate": {"spec": spec}}}:
+            yield {"apiVersion": "batch/v1", "kind": "Job", "metadata": meta, "spec": spec}
+        case {"items": [*items]}:
+            for item in items:
+                yield from _cron_jobs(item)
+
+
+def _new_pod(source: Pod | PodOwner, snapshot: Snapshot, file: str) -> Pod:
+    if not isinstance(source, Pod):
+        labels = job_labels(source) if isinstance(source, Job) else None
+        source = from_template(source, source.spec.template or PodTemplateSpec(), source.name, labels)
+        if source.spec.node_name:
+            source = pinned_to(source, source.spec.node_name)
+    return PodFactory(snapshot).admitted(source, file)
 
 
 def template_of(snapshot: Snapshot, name: str) -> Template:
@@ -51,7 +112,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     Parameters
     ----------
     name : str
-        `namespace/name`, or a name that only one pod has.
+        `namespace/name`, or a name that only one pod has, or a workload such as `deploy/web`.
 
     Raises
     ------
@@ -59,11 +120,17 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
         Where there is no such pod, or it is a member of a group that is no gang.
     """
     found = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
+    if not found and names_kind(name):
+        source = find(snapshot, name, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
+        pod = _new_pod(source, snapshot, snapshot.name)
+        return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
     if not found:
         raise KubestowError(f"--pod: '{name}' is no file, and no pod of {snapshot.name}")
     if len(found) > 1:
         raise KubestowError(f"--pod: '{name}' is one of {', '.join(pod.key for pod in found)}")
-    return _template(snapshot.name, found[0], snapshot.pod_groups, snapshot)
+    factory = PodFactory(snapshot)
+    template = _template(snapshot.name, factory.replacement(found[0]), snapshot.pod_groups, snapshot)
+    return replace(template, owner=factory.owners.of(found[0]))
 
 
 def _group_of(pod: Pod) -> str:

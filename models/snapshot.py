@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from .eviction_limits import EvictionLimits
+from .kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from .kubernetes.config import KubeSchedulerConfiguration
 from .kubernetes.controllers import (
     DaemonSet,
@@ -25,7 +26,7 @@ from .kubernetes.controllers import (
 from .kubernetes.features import FeatureGates
 from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from .kubernetes.node import Node
-from .kubernetes.pod import Pod
+from .kubernetes.pod import Pod, PodTemplateSpec
 from .kubernetes.policy import PodDisruptionBudget
 from .kubernetes.resource_api import (
     DeviceClass,
@@ -70,6 +71,8 @@ class Snapshot:
     kept : tuple of str
         Keys of pods that fare no worse: no plan evicts those that run, and how many of the pending ones are
         placed comes before everything, `asked` too. Empty in an ordinary round.
+    original_templates : mapping
+        By kind and key, the template that a workload had before `what-if` edited it.
     """
 
     name: str
@@ -82,6 +85,7 @@ class Snapshot:
     notes: tuple[str, ...] = ()
     asked: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
+    original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
 
     nodes: tuple[Node, ...] = ()
     pods: tuple[Pod, ...] = ()
@@ -110,3 +114,7 @@ class Snapshot:
     csi_drivers: tuple[CSIDriver, ...] = ()
     csi_storage_capacities: tuple[CSIStorageCapacity, ...] = ()
     volume_attachments: tuple[VolumeAttachment, ...] = ()
+
+    limit_ranges: tuple[LimitRange, ...] = ()
+    resource_quotas: tuple[ResourceQuota, ...] = ()
+    runtime_classes: tuple[RuntimeClass, ...] = ()

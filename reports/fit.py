@@ -18,6 +18,8 @@ def fit_report(found: Fit) -> RenderableType:
         Text(f"  most:   {_number(best)}{_proof(found)}", style="bold"),
         Text(f"  greedy: {_number(greedy)}"),
     ]
+    if found.rejected:
+        lines.append(Text(f"  admission rejects the next copy: {found.rejected}"))
     if found.evict and found.limits is not None:
         lines.append(Text(f"  limits of both: {limited(found.limits)}"))
     return Group(

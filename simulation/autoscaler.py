@@ -9,7 +9,7 @@ Sources: KEP-3990; kubernetes/autoscaler cluster-autoscaler core/scaleup/orchest
 """
 
 import random
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -21,11 +21,14 @@ from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
-from ..models.lifecycle.daemons import is_daemon
+from ..models.lifecycle.daemons import is_daemon, is_mirror
+from ..models.lifecycle.node_factory import NodeFactory
+from ..models.lifecycle.owners import with_spec
 from .agenda import EARLY
 from .daemons import Daemons
 from .first_fit import first_fit, waste
 from .live_cluster import LiveCluster, LiveState
+from .node_pods import NodePods
 from .world import World
 
 IN_PROGRESS = "NodeProvisioningInProgress"
@@ -47,6 +50,7 @@ class _Group:
     settings: NodeGroup
     sold_out: bool
     wait: int
+    factory: NodeFactory
     made: int = 0
     until: int = 0
     coming: dict[str, Node] = field(default_factory=dict)
@@ -59,11 +63,9 @@ class _Group:
 
     def next_node(self, number: int) -> Node:
         name = f"{self.settings.name}-{self.made + number}"
-        template = self.settings.template
-        labels = {**template.metadata.labels, "kubernetes.io/hostname": name, GROUP_LABEL: self.settings.name}
-        return template.model_copy(
-            update={"metadata": template.metadata.model_copy(update={"name": name, "labels": labels})}
-        )
+        node = self.factory.create(name)
+        labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
+        return node.model_copy(update={"metadata": node.metadata.model_copy(update={"labels": labels})})
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +99,13 @@ class Autoscaler:
         self._daemons = daemons
         self._settings = settings
         self._random = random.Random(world.scenario.seed + settings.seed)
+        snapshot = world.scenario.snapshot
+        self._node_pods = NodePods(snapshot, snapshot)
         self._groups = {
-            group.name: _Group(group, group.sold_out, settings.backoff) for group in settings.groups
+            group.name: _Group(
+                group, group.sold_out, settings.backoff, NodeFactory(group.template, snapshot.nodes)
+            )
+            for group in settings.groups
         }
 
     def start(self) -> None:
@@ -108,8 +115,16 @@ class Autoscaler:
                 node = group.next_node(0)
                 group.made += 1
                 group.there[node.name] = None
-                self._world.put(node)
+                self._join(node)
         self._world.agenda.after(self._settings.scan, self._scan, EARLY)
+
+    def _static_pods(self, node: Node) -> Iterator[Pod]:
+        return self._node_pods.static(node, self._groups[node.metadata.labels[GROUP_LABEL]].factory.peers)
+
+    def _join(self, node: Node) -> None:
+        self._world.put(node)
+        for pod in self._static_pods(node):
+            self._world.put(with_spec(pod, node_name=node.name))
 
     def set_stock(self, name: str, *, out: bool) -> None:
         """Mark a group as sold out, or as available again."""
@@ -222,7 +237,7 @@ class Autoscaler:
             )
             placed.renumber(sources)
         for n, node in enumerate(nodes, start=cluster.n_nodes):
-            for daemon in self._daemons.of(node):
+            for daemon in (*self._daemons.of(node), *self._static_pods(node)):
                 more.take(n, pod_requests(daemon))
         return more, placed
 
@@ -256,7 +271,7 @@ class Autoscaler:
         if group.coming.pop(node.name, None) is not None:
             group.there[node.name] = None
             group.wait = self._settings.backoff
-            self._world.put(node)
+            self._join(node)
 
     # -- fewer nodes ------------------------------------------------------------
 
@@ -270,7 +285,9 @@ class Autoscaler:
                     del group.there[name]
                     continue
                 there = world.objects.pods_on(name).values()
-                if not all(map(is_daemon, there)) or world.queue.nominator.pods_on(name):
+                if not all(
+                    is_daemon(pod) or is_mirror(pod) for pod in there
+                ) or world.queue.nominator.pods_on(name):
                     group.empty_since.pop(name, None)
                     continue
                 since = group.empty_since.setdefault(name, world.clock.now)

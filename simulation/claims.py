@@ -6,8 +6,7 @@ Sources: KEP-4381; kubernetes pkg/controller/resourceclaim.
 from collections.abc import Mapping
 
 from ..framework.dra.allocation import Allocation
-from ..framework.events.changes import identity
-from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
+from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodResourceClaimStatus
 from ..models.kubernetes.resource_api import (
     AllocationResult,
@@ -15,6 +14,7 @@ from ..models.kubernetes.resource_api import (
     ResourceClaimConsumerReference,
     ResourceClaimTemplate,
 )
+from ..models.lifecycle.new_claims import device_claim
 from .agenda import LATE
 from .world import World
 
@@ -53,18 +53,9 @@ class ClaimController:
             )
             if template is None or wanted.name in known:
                 continue
-            owner = OwnerReference(
-                api_version="v1", kind="Pod", name=pod.name, uid=pod.metadata.uid, controller=True
-            )
-            meta = ObjectMeta(
-                name=f"{pod.name}-{wanted.name}",
-                namespace=pod.namespace,
-                uid=f"{identity(pod)}/{wanted.name}",
-                labels=template.spec.metadata.labels,
-                owner_references=(owner,),
-            )
-            self._world.put(ResourceClaim(metadata=meta, spec=template.spec.spec))
-            made.append(PodResourceClaimStatus(name=wanted.name, resource_claim_name=meta.name))
+            claim = device_claim(pod, wanted.name, template.spec.spec, template.spec.metadata)
+            self._world.put(claim)
+            made.append(PodResourceClaimStatus(name=wanted.name, resource_claim_name=claim.name))
         self._world.edit(pod, resource_claim_statuses=tuple(made))
 
     def allocate(self, key: str, allocation: Allocation) -> bool:

@@ -14,10 +14,12 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
+from ..models.lifecycle.jobs import job_labels, retries_left
+from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.surplus import ordinal_of, who_goes_first
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import Key, Offspring, owned_by
+from .offspring import Key, Offspring
 from .pod_groups import PodGroups
 from .world import World
 
@@ -53,6 +55,10 @@ class Controllers:
         self._done_indexes: dict[Key, set[str]] = {}
         self._dirty: dict[Key, None] = {}
         self._scheduled = False
+        self._rejected: dict[Key, None] = {}
+        self._evicted: Counter[Key] = Counter()
+        self._failed: set[Key] = set()
+        disruptions.on_eviction = self._count_eviction
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, *_KINDS)
 
@@ -93,6 +99,26 @@ class Controllers:
             self._succeeded[key] += 1
             self._done_indexes.setdefault(key, set()).add(new.metadata.annotations.get(COMPLETION_INDEX, ""))
 
+    def _count_eviction(self, pod: Pod) -> None:
+        """Fail a Job that has run out of retries."""
+        key = self._offspring.parent(pod)
+        if key and key[0] == "Job" and (job := self._world.objects.get(Job, key[1])):
+            self._evicted[key] += 1
+            if (left := retries_left(job, pod)) is not None and self._evicted[key] > left:
+                self._failed.add(key)
+                self._world.record.note(f"Job {job.key} fails: evictions have used up its retries")
+
+    def _retry_later(self, item: Workload) -> None:
+        """Reconcile a workload again after admission rejected one of its pods."""
+        if not self._rejected:
+            self._world.agenda.after(self._world.pace.retry, self._retry, LATE)
+        self._rejected[item.kind, item.key] = None
+
+    def _retry(self) -> None:
+        rejected, self._rejected = self._rejected, {}
+        for key in rejected:
+            self._touch(key)
+
     def _touch(self, key: Key) -> None:
         self._dirty[key] = None
         if not self._scheduled:
@@ -121,7 +147,9 @@ class Controllers:
     def _replica_set(self, item: ReplicaSet) -> None:
         active = self._offspring.active(item)
         for _ in range(item.spec.replicas - len(active)):
-            self._offspring.create(item, item.spec.template, self._offspring.next_name(item))
+            if not self._offspring.create(item, item.spec.template, self._offspring.next_name(item)):
+                self._retry_later(item)
+                return
         surplus = len(active) - item.spec.replicas
         if surplus > 0:
             for pod in sorted(active, key=who_goes_first)[:surplus]:
@@ -206,7 +234,9 @@ class Controllers:
                     "apps.kubernetes.io/pod-index": str(ordinal),
                     "statefulset.kubernetes.io/pod-name": name,
                 }
-                self._offspring.create(item, item.spec.template, name, labels)
+                if not self._offspring.create(item, item.spec.template, name, labels):
+                    self._retry_later(item)
+                    return
             if in_order and (pod is None or pod.is_terminating or pod.status.phase not in (None, "Running")):
                 return
         surplus = [p for p in self._offspring.active(item) if ordinal_of(p) >= last]
@@ -218,13 +248,13 @@ class Controllers:
         active = self._offspring.active(item)
         parallelism = 1 if spec.parallelism is None else spec.parallelism
         done = self._succeeded[key]
-        if spec.suspend:
+        if spec.suspend or key in self._failed:
             wanted = 0
         elif spec.completions is None and spec.parallelism is not None:
             wanted = len(active) if done else parallelism
         else:
             wanted = min(parallelism, (1 if spec.completions is None else spec.completions) - done)
-        labels = {"batch.kubernetes.io/job-name": item.name, "job-name": item.name}
+        labels = job_labels(item)
         taken = self._done_indexes.get(key, set()) | {
             p.metadata.annotations.get(COMPLETION_INDEX, "") for p in active
         }
@@ -236,7 +266,9 @@ class Controllers:
             if spec.completion_mode == "Indexed":
                 marks = {COMPLETION_INDEX: next(free)}
             name = self._offspring.next_name(item)
-            self._offspring.create(item, spec.template, name, {**labels, **marks}, marks, named)
+            if not self._offspring.create(item, spec.template, name, {**labels, **marks}, marks, named):
+                self._retry_later(item)
+                return
         for pod in active[wanted:] if wanted < len(active) else ():
             self._disruptions.delete(pod)
 

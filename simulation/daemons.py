@@ -15,23 +15,19 @@ from typing import Final
 from ..framework.index.taints import first_untolerated
 from ..framework.queue.node_check import selects
 from ..models.inputs.scenario import Put, Scenario
-from ..models.kubernetes.affinity import Affinity, NodeAffinity
 from ..models.kubernetes.controllers import DaemonSet
-from ..models.kubernetes.defaulting import default_pod
 from ..models.kubernetes.features import FeatureGates
-from ..models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
-from ..models.kubernetes.pod import Pod, PodSpec, PodStatus, Toleration, TolerationEffect
-from ..models.lifecycle.daemons import node_meant
+from ..models.kubernetes.pod import Pod, PodSpec, Toleration, TolerationEffect
+from ..models.lifecycle.daemons import node_meant, pinned_to
+from ..models.lifecycle.pod_factory import from_template
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import Key, Offspring, owned_by
+from .offspring import Key, Offspring
 from .world import World
 
 _KIND: Final = "DaemonSet"
-_NAME: Final = "metadata.name"
-_REQUIRED: Final = "required_during_scheduling_ignored_during_execution"
 
 
 def _tolerate(condition: str, effect: TolerationEffect) -> Toleration:
@@ -74,9 +70,7 @@ class Daemons:
     def of(self, node: Node) -> list[Pod]:
         """Return what the DaemonSets of this moment would put on a node, one pod each."""
         sets = self._world.objects.all(DaemonSet)
-        return [
-            Pod(spec=item.spec.template.spec) for item in sets if _takes(item, node, self._world.gates)[0]
-        ]
+        return [self._world.factory.mutated(pod) for pod in daemons_on(node, sets, self._world.gates)]
 
     # -- who has to look ------------------------------------------------------------
 
@@ -178,31 +172,23 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
     sets : iterable of DaemonSet
     gates : FeatureGates
     """
-    found = []
-    for item in sets:
-        if not _takes(item, node, gates)[0]:
-            continue
-        template = item.spec.template
-        pod = default_pod(Pod(metadata=template.metadata, spec=_spec(item, node)))
-        meta = owned_by(item, f"{item.name}-{node.name}", dict(template.metadata.labels)).model_copy(
-            update={"annotations": template.metadata.annotations}
+    return [
+        from_template(
+            item,
+            item.spec.template.model_copy(update={"spec": _spec(item, node)}),
+            f"{item.name}-{node.name}",
         )
-        found.append(pod.model_copy(update={"metadata": meta, "status": PodStatus(phase="Pending")}))
-    return found
+        for item in sets
+        if _takes(item, node, gates)[0]
+    ]
 
 
 def _spec(item: DaemonSet, node: Node) -> PodSpec:
     """Return what a set's pod for a node asks for: the node by name, and to tolerate what all daemons do."""
-    spec = item.spec.template.spec
-    affinity = spec.affinity or Affinity()
-    of_node = affinity.node_affinity or NodeAffinity()
-    name = NodeSelectorRequirement(key=_NAME, operator="In", values=(node.name,))
-    required = NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
-    of_node = of_node.model_copy(update={_REQUIRED: required})
+    spec = pinned_to(Pod(spec=item.spec.template.spec), node.name).spec
     more = (*_TOLERATIONS, *((_OF_HOST_NETWORK,) if spec.host_network else ()))
     tolerations = (*spec.tolerations, *(each for each in more if each not in spec.tolerations))
-    affinity = affinity.model_copy(update={"node_affinity": of_node})
-    return spec.model_copy(update={"affinity": affinity, "tolerations": tolerations})
+    return spec.model_copy(update={"tolerations": tolerations})
 
 
 def _takes(item: DaemonSet, node: Node, gates: FeatureGates) -> tuple[bool, bool]:

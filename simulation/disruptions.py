@@ -6,6 +6,7 @@ Sources: kubernetes pkg/controller/disruption; registry/core/pod/storage/evictio
 """
 
 from enum import IntEnum
+from typing import TYPE_CHECKING
 
 from ..framework.index.cluster import Cluster
 from ..framework.rules.budgets import budgets
@@ -14,8 +15,12 @@ from ..models.kubernetes.controllers import Deployment, ReplicaSet, ReplicationC
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
+from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
 from .live_cluster import LiveLedger
 from .world import World
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 _SCALED = ("Deployment", "ReplicaSet", "StatefulSet", "ReplicationController")
 
@@ -40,6 +45,7 @@ class Disruptions:
 
     def __init__(self, world: World) -> None:
         self._world = world
+        self.on_eviction: Callable[[Pod], None] = lambda pod: None
         self._covered: dict[str, dict[str, None]] = {}
         self._by_namespace: dict[str, list[str]] = {}
         self._dirty: dict[str, None] = {}
@@ -155,11 +161,12 @@ class Disruptions:
         answer = self._ask(pod)
         self._world.record.metrics.evictions["evict", str(answer.value)] += 1
         if answer is EvictionResponse.OK:
+            self.on_eviction(pod)
             self.delete(pod)
         return answer
 
     def _ask(self, pod: Pod) -> EvictionResponse:
-        if pod.is_terminal or pod.is_terminating or not pod.spec.node_name:
+        if ignores_budgets(pod):
             return EvictionResponse.OK
         covering = self._covering(pod)
         if len(covering) > 1:
@@ -168,12 +175,9 @@ class Disruptions:
             return EvictionResponse.OK
         budget = self.budget(covering[0])
         status = budget.status
-        ready = pod.status.phase in (None, "Running")
-        if not ready:
-            always = budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
-            if always or status.current_healthy >= status.desired_healthy > 0:
-                return EvictionResponse.OK
-        allowed = status.disruptions_allowed or 0
+        if not needs_disruption(pod, budget, self._world.now):
+            return EvictionResponse.OK
+        allowed = disruptions_allowed(budget)
         if allowed <= 0:
             return EvictionResponse.TOO_MANY_REQUESTS
         disrupted = {**status.disrupted_pods, pod.name: self._world.now}

@@ -4,7 +4,8 @@ Source: kubectl drain.
 """
 
 from ..framework.events.changes import identity
-from ..models.lifecycle.daemons import is_daemon
+from ..models.lifecycle.daemons import is_daemon, is_mirror
+from ..models.lifecycle.node_factory import cordoned
 from .agenda import USUAL
 from .disruptions import Disruptions, EvictionResponse
 from .world import World
@@ -29,14 +30,13 @@ class Drains:
         if node is None:
             self._world.record.write("Skipped", what=f"cordon {name}: there is no such node")
         elif node.spec.unschedulable != on:
-            spec = node.spec.model_copy(update={"unschedulable": on})
-            self._world.change(node, node.model_copy(update={"spec": spec}))
+            self._world.change(node, cordoned(node, on=on))
 
     def drain(self, name: str) -> None:
-        """Cordon a node and start to evict its pods; those of DaemonSets stay."""
+        """Cordon a node and start to evict its pods; DaemonSet and static pods stay."""
         self.cordon(name, on=True)
         for pod in list(self._world.objects.pods_on(name).values()):
-            if not is_daemon(pod):
+            if not is_daemon(pod) and not is_mirror(pod):
                 self._evict(pod.key, identity(pod), name)
 
     def _evict(self, key: str, uid: str, name: str) -> None:

@@ -11,9 +11,14 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..models.kubernetes.defaulting import default_pod
-from ..models.kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
-from ..models.kubernetes.pod import Pod, PodStatus, PodTemplateSpec
+from ..models.kubernetes.admission_policies import ResourceQuota, ResourceQuotaStatus
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod, PodTemplateSpec
+from ..models.kubernetes.storage import PersistentVolumeClaim
+from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
+from ..models.lifecycle.owners import owned_by
+from ..models.lifecycle.pod_factory import PodFactory, from_template
+from .snapshots import snapshot_of_store
 from .world import World
 
 Key = tuple[str, str]
@@ -36,7 +41,7 @@ class Offspring:
         self._owned: dict[Key, dict[str, None]] = {}
         self._deleted: dict[Key, KubeObject] = {}
         self._numbers: Counter[Key] = Counter()
-        self._templates: dict[tuple[Key, int], tuple[PodTemplateSpec, Pod]] = {}
+        self._templates: dict[tuple[Key, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
 
     def parent(self, item: KubeObject) -> Key | None:
         """Return the workload of these kinds that controls an object, None where there is none."""
@@ -99,14 +104,17 @@ class Offspring:
         labels: dict[str, str] | None = None,
         annotations: dict[str, str] | None = None,
         spec: dict[str, Any] | None = None,
-    ) -> None:
-        """Make a pod of a workload; `labels`, `annotations` and `spec` go beyond its template."""
-        known = self._templates.get(((item.kind, item.key), id(template)))
+    ) -> bool:
+        """Submit a pod with additions to its template; return whether admission accepts it."""
+        world = self._world
+        key = (item.kind, item.key), id(template), world.factory
+        known = self._templates.get(key)
         if known is None:
             # One specification for all pods of a template, so that they are seen to be alike at once.
-            fresh = Pod(metadata=template.metadata, spec=template.spec)
-            known = (template, default_pod(fresh.model_copy(update={"status": PodStatus(phase="Pending")})))
-            self._templates[(item.kind, item.key), id(template)] = known
+            known = self._templates[key] = (
+                template,
+                world.factory.mutated(from_template(item, template, name)),
+            )
         pod = known[1]
         meta = owned_by(item, name, {**template.metadata.labels, **(labels or {})})
         meta = meta.model_copy(
@@ -114,19 +122,31 @@ class Offspring:
         )
         if spec:
             pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
-        self._world.put(pod.model_copy(update={"metadata": meta}))
+        pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
+        claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
+        accepted, reason = self._headroom([pod, *claims])
+        if not accepted:
+            world.record.note(f"{item.kind} {item.key} cannot create a pod: {reason}")
+            return False
+        for claim in claims:
+            if claim.metadata.controller is None:
+                world.put(claim)
+        world.put(pod)
+        for claim in ephemeral_claims(world.pod(pod.key) or pod):  # they refer to the uid that it has now
+            world.put(claim)
+        return True
 
-
-def owned_by(owner: KubeObject, name: str, labels: dict[str, str]) -> ObjectMeta:
-    """Return the metadata of an object that a workload makes."""
-    reference = OwnerReference(
-        api_version=owner.api_version,
-        kind=owner.kind,
-        name=owner.name,
-        uid=owner.metadata.uid,
-        controller=True,
-    )
-    return ObjectMeta(name=name, namespace=owner.namespace, labels=labels, owner_references=(reference,))
+    def _headroom(self, objects: list[KubeObject]) -> tuple[int, str]:
+        world = self._world
+        quotas = tuple(
+            quota.model_copy(update={"status": ResourceQuotaStatus()})
+            for quota in world.objects.all(ResourceQuota)
+            if quota.namespace == objects[0].namespace
+        )
+        if not quotas:
+            return world.factory.headroom(objects)
+        now = snapshot_of_store(world.objects, world.scenario.snapshot, world.now, resource_quotas=quotas)
+        return PodFactory(now).headroom(objects)
 
 
 def _refers(pod: Pod, item: KubeObject) -> bool:

@@ -38,6 +38,9 @@ FIELDS: Final[dict[str, str]] = {
     "CSIDriver": "csi_drivers",
     "CSIStorageCapacity": "csi_storage_capacities",
     "VolumeAttachment": "volume_attachments",
+    "LimitRange": "limit_ranges",
+    "ResourceQuota": "resource_quotas",
+    "RuntimeClass": "runtime_classes",
 }
 """Kind to the field of a snapshot that holds its objects."""
 

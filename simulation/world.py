@@ -1,6 +1,7 @@
 """The simulated cluster: its objects, its time, and the listeners to its changes."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -10,10 +11,12 @@ from ..framework.queue.clock import VirtualClock
 from ..framework.queue.handlers import EventHandlers
 from ..framework.queue.scheduling_queue import SchedulingQueue
 from ..models.inputs.scenario import Scenario
+from ..models.kubernetes.admission_policies import LimitRange, RuntimeClass
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec, PodStatus
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
 from .follower import Follower, Step
@@ -67,6 +70,7 @@ class World:
         self._pods, self._nodes = self.objects.by_key(Pod), self.objects.by_key(Node)
         self._told = (0, scenario.snapshot.now)
         self._admission = Admission(scenario.name, self.gates, self.objects, lambda: self.now)
+        self.factory = PodFactory(replace(scenario.snapshot, resource_quotas=()))
         self._bound_specs: dict[tuple[int, str], tuple[PodSpec, PodSpec]] = {}
 
     def start(self) -> None:
@@ -106,6 +110,14 @@ class World:
         self.follower.note(old, new)
         if item.kind == "PriorityClass":
             self._admission.forget_classes()
+        elif item.kind in ("LimitRange", "RuntimeClass"):
+            policies = replace(
+                self.scenario.snapshot,
+                resource_quotas=(),
+                limit_ranges=tuple(self.objects.all(LimitRange)),
+                runtime_classes=tuple(self.objects.all(RuntimeClass)),
+            )
+            self.factory = PodFactory(policies)
         self.record.changed(old, new)
         for listener in self.listeners.of(item):
             listener(old, new)

@@ -12,6 +12,7 @@ import yaml
 from pydantic import BaseModel
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.controllers import Namespace
 from ...models.kubernetes.features import FeatureGates
@@ -60,6 +61,9 @@ FIELDS: Final[dict[type, str]] = {
     StorageClass: "storage_classes",
     CSIDriver: "csi_drivers",
     CSINode: "csi_nodes",
+    LimitRange: "limit_ranges",
+    ResourceQuota: "resource_quotas",
+    RuntimeClass: "runtime_classes",
     CSIStorageCapacity: "csi_storage_capacities",
     PersistentVolume: "persistent_volumes",
     PersistentVolumeClaim: "persistent_volume_claims",

@@ -17,7 +17,7 @@ metadata:
 rules:
 - apiGroups: [""]
   resources: [nodes, pods, namespaces, services, replicationcontrollers, persistentvolumes,
-    persistentvolumeclaims]
+    persistentvolumeclaims, limitranges, resourcequotas]
   verbs: [list]
 - apiGroups: ["scheduling.k8s.io"]
   resources: [priorityclasses, workloads, podgroups, compositepodgroups]
@@ -36,6 +36,9 @@ rules:
   verbs: [list]
 - apiGroups: ["storage.k8s.io"]
   resources: [storageclasses, csinodes, csidrivers, csistoragecapacities, volumeattachments]
+  verbs: [list]
+- apiGroups: ["node.k8s.io"]
+  resources: [runtimeclasses]
   verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

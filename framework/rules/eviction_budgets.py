@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ...models.kubernetes.budgets import is_healthy
+from ...models.lifecycle.eviction import needs_disruption
 
 if TYPE_CHECKING:
     from ...models.kubernetes.policy import PodDisruptionBudget
@@ -49,13 +49,8 @@ class EvictionBudget:
 
     def charges(self, cluster: Cluster, i: int) -> bool:
         """Whether evicting pod i, which the budget covers, takes one of it."""
-        pod, status = cluster.pods[i].pod, self.source.status
-        if pod.name in status.disrupted_pods:
-            return False
-        if not pod.spec.node_name or is_healthy(pod, status.disrupted_pods, cluster.snapshot.now):
-            return True
-        always = self.source.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
-        return not (always or status.current_healthy >= status.desired_healthy > 0)
+        pod = cluster.pods[i].pod  # one without a node is a replacement, which is healthy once it is bound
+        return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now)
 
 
 def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:

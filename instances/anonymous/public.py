@@ -43,5 +43,7 @@ API_VALUES: Final = (
     r"|ReadWriteOnce|ReadOnlyMany|ReadWriteMany|ReadWriteOncePod|Filesystem|Block|Retain|Delete|Recycle"
     r"|Immediate|WaitForFirstConsumer|IfHealthyBudget|AlwaysAllow|ClusterIP|NodePort|LoadBalancer"
     r"|ExternalName|OrderedReady|Parallel|Recreate|RollingUpdate|Indexed|NonIndexed"
+    r"|Memory|TerminatingOrFailed|FailJob|FailIndex|Ignore|Count|Container|Pod|PersistentVolumeClaim"
+    r"|(Not)?(Terminating|BestEffort)|PriorityClass|CrossNamespacePodAffinity"
 )
 """A pattern for the API's enumerations that the models hold as plain text."""

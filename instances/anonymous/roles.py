@@ -31,7 +31,7 @@ _ROLES: Final = {
     # pods
     "PodSpec": (
         "nodeName=node nodeSelector=labels schedulerName=scheduler priorityClassName=priority "
-        "overhead=amounts restartPolicy=enum"
+        "overhead=amounts restartPolicy=enum runtimeClassName=name"
     ),
     "Container": "name=name image=ran restartPolicy=enum",
     "ContainerPort": "hostIP=ip name=drop",
@@ -55,6 +55,7 @@ _ROLES: Final = {
     "ContainerExtendedResourceRequest": "containerName=name resourceName=resource requestName=name",
     # volumes
     "Volume": "name=name sources=drop",
+    "EmptyDirVolumeSource": "medium=enum",
     "ImageVolumeSource": "reference=ran",
     "GCEPersistentDiskVolumeSource": "pdName=name fsType=drop",
     "AWSElasticBlockStoreVolumeSource": "volumeID=ebs fsType=drop",
@@ -100,7 +101,19 @@ _ROLES: Final = {
     "StatefulSetSpec": "serviceName=name podManagementPolicy=enum",
     "DeploymentStrategy": "type=enum",
     "RollingUpdate": "maxSurge=enum maxUnavailable=enum",
-    "JobSpec": "completionMode=enum",
+    "JobSpec": "completionMode=enum podReplacementPolicy=enum",
+    "PodFailureRule": "action=enum",
+    "PodConditionPattern": "type=condition status=enum",
+    # admission
+    "LimitRangeItem": (
+        "type=enum min=amounts max=amounts default=amounts defaultRequest=amounts "
+        "maxLimitRequestRatio=amounts"
+    ),
+    "ResourceQuotaSpec": "hard=quotas scopes=enum",
+    "ResourceQuotaStatus": "used=quotas",
+    "ScopeRequirement": "scopeName=enum values=priority",
+    "RuntimeOverhead": "podFixed=amounts",
+    "RuntimeScheduling": "nodeSelector=labels",
     # devices
     "ResourceSliceSpec": "driver=driver nodeName=node",
     "ResourcePool": "name=name",

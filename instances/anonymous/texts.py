@@ -13,13 +13,16 @@ from ...models.kubernetes.annotations import (
     COMPLETION_INDEX,
     DO_NOT_DISRUPT,
     EXTENDED_RESOURCE_CLAIM,
+    INDEX_FAILURES,
     IS_DEFAULT_CLASS,
     MIGRATED_PLUGINS,
     MIRROR,
     READ_ANNOTATIONS,
     REVISION,
     RUNS_FOR,
+    SAFE_LOCAL_VOLUMES,
     SAFE_TO_EVICT,
+    SCALE_DOWN_DISABLED,
     SELECTED_NODE,
 )
 from ...models.kubernetes.images import normalized
@@ -109,6 +112,7 @@ class Texts:
         self._maps: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
             "labels": lambda key, value: (self.key(key), self.value(key, value)),
             "amounts": lambda name, amount: (self._resource(name), amount),
+            "quotas": lambda name, amount: (self._quota(name), amount),
             "named": lambda name, value: (self._words.word("name", name), value),
             "qualified": lambda name, value: (self._qualified(name), value),
         }
@@ -185,6 +189,21 @@ class Texts:
             )
         return f"attachable-volumes-{word}" if name.startswith("attachable-volumes-") else word
 
+    def _quota(self, name: str) -> str:
+        """Rename the resource or class in a quota's key as it is renamed elsewhere."""
+        if re.fullmatch(
+            r"(count/)?(pods|persistentvolumeclaims|resourceclaims\.resource\.k8s\.io)|devices", name
+        ):
+            return name
+        if match := re.fullmatch(
+            r"(.+)(\.(?:storageclass\.storage|deviceclass\.resource)\.k8s\.io/)(.+)", name
+        ):
+            return self._words.word("name", match[1]) + match[2] + self._quota(match[3])
+        kind, _, resource = name.partition(".")
+        return (
+            f"{kind}.{self._resource(resource)}" if kind in ("requests", "limits") else self._resource(name)
+        )
+
     def _resource_domain(self, domain: str) -> str:
         if domain in public.RESOURCE_DOMAINS:
             return domain
@@ -234,10 +253,14 @@ class Texts:
             return self._words.word("uid", text)
         if key in (IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
             return text if text == "true" else ""
-        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT):
+        if key == SAFE_LOCAL_VOLUMES:
+            return ",".join(self._words.word("name", name) for name in text.split(","))
+        if key == DO_NOT_DISRUPT and re.fullmatch(r"([\d.]+(h|m|s|ms))+", text):
+            return text
+        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)
-        if key in (REVISION, COMPLETION_INDEX, RUNS_FOR):
+        if key in (REVISION, COMPLETION_INDEX, INDEX_FAILURES, RUNS_FOR):
             return text if int64(text) is not None else ""
         return ""

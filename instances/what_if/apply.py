@@ -13,6 +13,7 @@ from ...models.validation import check, read
 from ..manifests import snapshot_of
 from .fields import patch, set_field
 from .nodes import add, cordon, remove, zone_down
+from .outage import outage
 from .pods import delete
 from .workloads import scale
 
@@ -61,6 +62,8 @@ def _made(changed: Changed, change: Change, original: Snapshot, groups: Snapshot
             return delete(changed, change)
         case changes.ZoneDown():
             return zone_down(changed, change)
+        case changes.Outage():
+            return outage(changed, change)
         case changes.ScaleWorkload():
             return scale(changed, change)
         case changes.SetField():

@@ -133,6 +133,8 @@ def _replaced(changed: Changed, old: Any, raw: Mapping[str, Any]) -> Changed:
         notes.append(f"{title(old)}: nothing that a round depends on is changed")
     elif old.kind in _TEMPLATED and new.spec.template != old.spec.template:
         notes.append(f"{title(old)}: the template holds for pods to come; those that are there keep theirs")
+        originals = {(old.kind, old.key): old.spec.template, **changed.snapshot.original_templates}
+        changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
     return replace(
         changed, snapshot=with_object(changed.snapshot, old, new), notes=tuple(dict.fromkeys(notes))
     )

@@ -97,6 +97,7 @@ _ACTIONS: Final[dict[str, Callable[[Section], Change]]] = {
     "uncordon": lambda section: changes.CordonNode(section.text("uncordon"), on=False),
     "delete": lambda section: changes.DeletePod(section.text("delete")),
     "zoneDown": lambda section: changes.ZoneDown(section.text("zoneDown"), section.text("key", ZONE)),
+    "outage": lambda section: changes.Outage(section.text("outage"), section.text("key", ZONE)),
     "scale": lambda section: changes.ScaleWorkload(section.text("scale"), section.whole("replicas")),
     "set": _set,
     "patch": lambda section: changes.Patch(section.text("patch"), section.mapping("with")),

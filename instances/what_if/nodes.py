@@ -1,9 +1,8 @@
 """Nodes that come, go and are cordoned.
 
-A copy of a node has its labels (its own name apart), taints, allocatable, devices and volume limits; it has
-no pods, no images, and no taint that a condition or a cordon put there.
+A new node comes from the node factory, with the devices and volume limits of its template.
 
-Sources: kubernetes pkg/controller/{podgc,nodelifecycle}; autoscaler cluster-autoscaler/utils/taints.
+Source: kubernetes pkg/controller/podgc.
 """
 
 from __future__ import annotations
@@ -13,29 +12,22 @@ from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.inputs.changes import LIKE, AddNodes, Changed, CordonNode, RemoveNode, ZoneDown
-from ...models.kubernetes.node import Node, NodeSpec
+from ...models.inputs.changes import LIKE, AddNodes, Changed, CordonNode, Outage, RemoveNode, ZoneDown
 from ...models.lifecycle.daemons import is_daemon, node_meant
-from ...models.lifecycle.leaving import fate_of, without_pods
+from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
+from ...models.lifecycle.node_factory import NodeFactory, cordoned
+from ..parsing.objects import first_few
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterator, KeysView
 
+    from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
     from ...models.kubernetes.resource_api import ResourceSlice
     from ...models.snapshot import Snapshot
 
-HOST: Final = "kubernetes.io/hostname"
 MOST_NODES: Final = 10_000
 """Nodes that one change may bring; Kubernetes is made for 5,000."""
-
-_PASSING: Final = (
-    "node.kubernetes.io/",
-    "node.cloudprovider.kubernetes.io/",
-    "ToBeDeletedByClusterAutoscaler",
-    "DeletionCandidateOfClusterAutoscaler",
-)
-"""Beginnings of taints that come from a node's state."""
 
 
 def _node(snapshot: Snapshot, name: str) -> Node:
@@ -52,11 +44,7 @@ def cordon(changed: Changed, change: CordonNode) -> Changed:
     """Make a node unschedulable, or schedulable again."""
     snapshot = changed.snapshot
     old = _node(snapshot, change.node)
-    taints = tuple(
-        taint for taint in old.spec.taints if change.on or taint.key != "node.kubernetes.io/unschedulable"
-    )
-    spec = old.spec.model_copy(update={"unschedulable": change.on, "taints": taints})
-    new = old.model_copy(update={"spec": spec})
+    new = cordoned(old, on=change.on)
     nodes = tuple(new if node is old else node for node in snapshot.nodes)
     return replace(changed, snapshot=replace(snapshot, nodes=nodes))
 
@@ -66,12 +54,17 @@ def cordon(changed: Changed, change: CordonNode) -> Changed:
 
 def zone_down(changed: Changed, change: ZoneDown) -> Changed:
     """Take all nodes of a zone away."""
+    return _without(changed, nodes_of_zone(changed, change))
+
+
+def nodes_of_zone(changed: Changed, change: ZoneDown | Outage) -> KeysView[str]:
+    """Return the names of the nodes that a change selects; raise KubestowError if there are none."""
     nodes = [node for node in changed.snapshot.nodes if node.metadata.labels.get(change.key) == change.value]
     if not nodes:
         values = sorted({node.metadata.labels.get(change.key, "") for node in changed.snapshot.nodes} - {""})
         known = ", ".join(values) or "none"
         raise KubestowError(f"no node has the label {change.key}={change.value}; there are: {known}")
-    return _without(changed, {node.name for node in nodes})
+    return dict.fromkeys(node.name for node in nodes).keys()
 
 
 def remove(changed: Changed, change: RemoveNode) -> Changed:
@@ -81,13 +74,16 @@ def remove(changed: Changed, change: RemoveNode) -> Changed:
 
 def _without(changed: Changed, names: Collection[str]) -> Changed:
     """Take nodes away with what is theirs; pods that have a controller are made again."""
+    pods = [
+        pod
+        for pod in changed.snapshot.pods
+        if (node_meant(pod) if is_daemon(pod) else pod.spec.node_name) in names
+    ]
+    changed = lose_pods(changed, pods, names)
     snapshot = changed.snapshot
-    left = _Left(snapshot.pods, names)
-    snapshot = without_pods(snapshot, {*left.lost, *left.removed}, left.again)
     snapshot = replace(
         snapshot,
         nodes=tuple(node for node in snapshot.nodes if node.name not in names),
-        pods=tuple(_not_nominated(pod, names) for pod in snapshot.pods),
         csi_nodes=tuple(item for item in snapshot.csi_nodes if item.name not in names),
         resource_slices=tuple(item for item in snapshot.resource_slices if item.spec.node_name not in names),
         volume_attachments=tuple(
@@ -99,34 +95,28 @@ def _without(changed: Changed, names: Collection[str]) -> Changed:
         snapshot=snapshot,
         new_nodes=tuple(name for name in changed.new_nodes if name not in names),
         lost_nodes=(*changed.lost_nodes, *(name for name in names if name not in changed.new_nodes)),
-        made_again={**changed.made_again, **left.again},
-        lost=(*changed.lost, *left.lost),
-        removed=(*changed.removed, *left.removed),
     )
 
 
-class _Left:
-    """The pods of nodes that are gone: made again, lost, or removed without loss."""
-
-    def __init__(self, pods: Collection[Pod], names: Collection[str]) -> None:
-        self.again: dict[str, str] = {}
-        self.lost: list[str] = []
-        self.removed: list[str] = []
-        for pod in pods:
-            if is_daemon(pod):
-                if node_meant(pod) in names:
-                    self.removed.append(pod.key)
-            elif pod.spec.node_name in names:
-                self._place(pod)
-
-    def _place(self, pod: Pod) -> None:
-        match fate_of(pod):
-            case "removed":
-                self.removed.append(pod.key)
-            case "lost":
-                self.lost.append(pod.key)
-            case "again":
-                self.again[pod.key] = pod.spec.node_name or ""
+def lose_pods(changed: Changed, pods: Collection[Pod], nodes: Collection[str]) -> Changed:
+    """Delete pods of failed nodes; their controllers replace those that they can."""
+    fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod) for pod in pods}
+    reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], nodes)
+    fates.update(dict.fromkeys(reasons, "lost"))
+    again = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
+    snapshot = without_pods(changed.snapshot, fates.keys() - again.keys(), again)
+    notes = (
+        f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
+        for reason in dict.fromkeys(reasons.values())
+    )
+    return replace(
+        changed,
+        snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, nodes) for pod in snapshot.pods)),
+        made_again={**changed.made_again, **again},
+        lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
+        removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
+        notes=(*changed.notes, *notes),
+    )
 
 
 def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
@@ -145,30 +135,6 @@ class _Copy:
     template: Snapshot
     source: Node
     name: str
-
-    def node(self) -> Node:
-        """Return the node itself."""
-        labels = {
-            key: self.name if text == self.source.name else text
-            for key, text in self.source.metadata.labels.items()
-        }
-        spec = self.source.spec
-        return self.source.model_copy(
-            update={
-                "metadata": self.source.metadata.model_copy(
-                    update={
-                        "name": self.name,
-                        "uid": "",
-                        "labels": {**labels, HOST: self.name},
-                        "creation_timestamp": self.template.now,
-                    }
-                ),
-                "spec": NodeSpec(
-                    taints=tuple(taint for taint in spec.taints if not taint.key.startswith(_PASSING))
-                ),
-                "status": self.source.status.model_copy(update={"images": (), "conditions": ()}),
-            }
-        )
 
     def slices(self) -> Iterator[ResourceSlice]:
         """Yield the devices of the node, each pool under a name of its own."""
@@ -208,32 +174,16 @@ def add(changed: Changed, change: AddNodes, original: Snapshot, groups: Snapshot
     snapshot = changed.snapshot
     taken = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
     free = (name for k in count(1) if (name := f"{group}-new-{k}") not in taken)
-    copies = [_Copy(replace(template, now=snapshot.now), source, name) for name in islice(free, change.count)]
+    factory = NodeFactory(source, original.nodes)
+    copies = [_Copy(template, source, name) for name in islice(free, change.count)]
     return replace(
         changed,
         snapshot=replace(
             snapshot,
-            nodes=(*snapshot.nodes, *(copy.node() for copy in copies)),
+            nodes=(*snapshot.nodes, *(factory.create(copy.name, snapshot.now) for copy in copies)),
             resource_slices=(*snapshot.resource_slices, *(item for copy in copies for item in copy.slices())),
             csi_nodes=(*snapshot.csi_nodes, *(item for copy in copies for item in copy.csi_nodes())),
         ),
         new_nodes=(*changed.new_nodes, *(copy.name for copy in copies)),
-        notes=(*changed.notes, *_unknown_daemons(original, source.name)),
+        peers={**changed.peers, **{copy.name: factory.peers for copy in copies}},
     )
-
-
-def _unknown_daemons(snapshot: Snapshot, node: str) -> list[str]:
-    """Return a line for each DaemonSet that has a pod on a node and is not in the input."""
-    known = {item.key for item in snapshot.daemon_sets}
-    owners = {
-        f"{pod.namespace}/{owner.name}": None
-        for pod in snapshot.pods
-        if pod.spec.node_name == node and is_daemon(pod)
-        for owner in [pod.metadata.controller]
-        if owner is not None
-    }
-    return [
-        f"DaemonSet {key} is not in the input: new nodes have no pod of it"
-        for key in owners
-        if key not in known
-    ]

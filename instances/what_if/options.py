@@ -15,12 +15,14 @@ from ...models.inputs.changes import (
     ChangeSet,
     CordonNode,
     DeletePod,
+    Outage,
     RemoveNode,
     ScaleWorkload,
     SetField,
     UseProfile,
     ZoneDown,
 )
+from ...models.kubernetes.node import ZONE
 from ..node_groups.templates import load_templates
 from ..parsing.documents import read_documents
 from ..raw_objects import plain
@@ -54,7 +56,8 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
         *(CordonNode(_bare("--cordon", text)) for text in given["cordon"]),
         *(CordonNode(_bare("--uncordon", text), on=False) for text in given["uncordon"]),
         *(DeletePod(text if "/" in text else f"pod/{text}") for text in given["delete"]),
-        *(_zone(text) for text in given["zone-down"]),
+        *(Outage(*_zone("--outage", text)) for text in given.get("outage", ())),
+        *(ZoneDown(*_zone("--zone-down", text)) for text in given["zone-down"]),
         *(RemoveNode(_bare("--remove", text)) for text in given["remove"]),
         *(AddNodes(*_counted("--add-nodes", text, "GROUP=3 or like:NODE=3")) for text in given["add-nodes"]),
     ]
@@ -81,11 +84,11 @@ def _counted(option: str, text: str, example: str) -> tuple[str, int]:
     return name, int(number)
 
 
-def _zone(text: str) -> Change:
+def _zone(option: str, text: str) -> tuple[str, str]:
     key, equals, value = text.rpartition("=")
     if not value or (equals and not key):
-        raise KubestowError(f"--zone-down: {text!r} is no zone (ZONE, or LABEL=VALUE for another label)")
-    return ZoneDown(value, key) if key else ZoneDown(value)
+        raise KubestowError(f"{option}: {text!r} is no zone (ZONE, or LABEL=VALUE for another label)")
+    return value, key or ZONE
 
 
 def _set(text: str) -> Change:

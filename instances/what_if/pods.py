@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models.lifecycle.leaving import fate_of, without_pods
+from ...models.lifecycle.leaving import fate_of, not_replaced, without_pods
 from .references import find
 
 if TYPE_CHECKING:
@@ -17,6 +17,8 @@ def delete(changed: Changed, change: DeletePod) -> Changed:
     """Take a pod away; one that has a controller is made again."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
     fate, again = fate_of(pod), frozenset({pod.key})
+    if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
+        fate, changed = "lost", replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
     gone = frozenset[str]() if fate == "again" else again
     new = tuple(key for key in changed.new_pods if key not in gone)
     changed = replace(changed, snapshot=without_pods(changed.snapshot, gone, again - gone), new_pods=new)

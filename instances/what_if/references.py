@@ -44,6 +44,11 @@ def _places() -> dict[str, tuple[type[KubeObject], str]]:
     return found | {short: found[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in found}
 
 
+def names_kind(reference: str) -> bool:
+    """Whether a reference has the form `KIND/NAME`."""
+    return "/" in reference and reference.partition("/")[0].lower() in _places()
+
+
 def field_of(item: KubeObject) -> str:
     """Return the field of a snapshot that holds an object's kind."""
     return _places()[item.kind.lower()][1]

@@ -12,12 +12,11 @@ from dataclasses import fields, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.lifecycle.leaving import without_pods
+from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.surplus import ordinal_of, who_goes_first
 from ...models.validation import title
 from ..crowds import MOST_PODS
@@ -44,10 +43,13 @@ def scale(changed: Changed, change: ScaleWorkload) -> Changed:
     snapshot = with_object(snapshot, old, new)
     surplus = _surplus(snapshot, new)
     snapshot = without_pods(snapshot, surplus, ())
-    snapshot, made = _filled(snapshot, new)
+    existing = len(snapshot.pods)
+    snapshot, notes = _filled(snapshot, new)
+    made = [pod.key for pod in snapshot.pods[existing:]]
     return replace(
         changed,
         snapshot=snapshot,
+        notes=(*changed.notes, *notes),
         removed=(*changed.removed, *surplus),
         new_pods=(*(key for key in changed.new_pods if key not in surplus), *made),
         made_again={key: node for key, node in changed.made_again.items() if key not in surplus},
@@ -104,7 +106,7 @@ class _Family:
 
 
 def _filled(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
-    """Return a snapshot in which a workload has the copies that it lacked, and their keys."""
+    """Return a snapshot in which a workload has the copies that it lacked, and admission's rejections."""
     objects = Objects()
     for field in fields(snapshot):
         items = getattr(snapshot, field.name)
@@ -112,19 +114,8 @@ def _filled(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
             if isinstance(each, KubeObject):
                 objects.include("", each)
     expand_workload(objects, item)
-    classes = PriorityClasses(snapshot.priority_classes)
-    made = [
-        admit(_created(pod, snapshot), classes, title(item)) for pod in objects.of(Pod)[len(snapshot.pods) :]
-    ]
-    return (
-        replace(
-            snapshot,
-            pods=(*snapshot.pods, *made),
-            replica_sets=objects.of(ReplicaSet),
-            persistent_volume_claims=objects.of(PersistentVolumeClaim),
-        ),
-        [pod.key for pod in made],
-    )
+    pods = [_created(pod, snapshot) for pod in objects.of(Pod)[len(snapshot.pods) :]]
+    return with_new_pods(replace(snapshot, replica_sets=objects.of(ReplicaSet)), pods)
 
 
 def _created(pod: Pod, snapshot: Snapshot) -> Pod:

@@ -64,6 +64,18 @@ class ZoneDown:
 
 
 @dataclass(frozen=True, slots=True)
+class Outage:
+    """All nodes with a value of a label become unreachable, but stay in the cluster."""
+
+    value: str
+    key: str = ZONE
+
+    def document(self) -> dict[str, Any]:
+        """Return the change in the file format."""
+        return {"outage": self.value, **({} if self.key == ZONE else {"key": self.key})}
+
+
+@dataclass(frozen=True, slots=True)
 class ScaleWorkload:
     """A workload gets another number of replicas (a Job: of parallel pods)."""
 
@@ -123,7 +135,16 @@ class DeletePod:
 
 
 Change = (
-    AddNodes | RemoveNode | CordonNode | DeletePod | ZoneDown | ScaleWorkload | SetField | Patch | UseProfile
+    AddNodes
+    | RemoveNode
+    | CordonNode
+    | DeletePod
+    | ZoneDown
+    | Outage
+    | ScaleWorkload
+    | SetField
+    | Patch
+    | UseProfile
 )
 
 
@@ -179,6 +200,10 @@ class Changed:
         Pods that a workload got.
     notes : tuple of str
         What the reader should know.
+    unreachable : tuple of str
+        Nodes in an outage.
+    peers : mapping
+        For each new node, the existing nodes that it resembles.
     """
 
     change_set: ChangeSet
@@ -190,3 +215,5 @@ class Changed:
     removed: tuple[str, ...] = ()
     new_pods: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
+    unreachable: tuple[str, ...] = ()
+    peers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)

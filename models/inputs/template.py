@@ -1,22 +1,20 @@
-"""A pod, or a gang of like pods, of which a cluster is to take as many copies as it can (docs/fit.md).
-
-Sources: kubernetes pkg/controller/{resourceclaim,volume/ephemeral} for the claims of a copy.
-"""
+"""A pod, or a gang of like pods, of which a cluster is to take as many copies as it can (docs/fit.md)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from datetime import datetime
 from functools import cached_property
-from itertools import count
+from itertools import count, islice
 from typing import TypeVar
-from uuid import NAMESPACE_URL, uuid5
 
-from ..kubernetes.meta import ObjectMeta, OwnerReference
-from ..kubernetes.pod import Pod, PodResourceClaimStatus, PodSchedulingGroup, PodStatus
-from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.meta import KubeObject, ObjectMeta
+from ..kubernetes.pod import Pod, PodSchedulingGroup, PodStatus
+from ..kubernetes.resource_api import ResourceClaimTemplate
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..kubernetes.storage import PersistentVolumeClaim
+from ..lifecycle.owners import stable_uid, with_spec
+from ..lifecycle.pod_factory import PodFactory, after_failed_attempt
 from ..snapshot import Snapshot
 
 _Ranked = TypeVar("_Ranked", Pod, PodGroup, CompositePodGroup)
@@ -32,10 +30,17 @@ class Template:
         The pod, or the member of the gang.
     group : PodGroup or None
         The gang; a copy of it has as many members as it has to have (`minCount`).
+    owner : KubeObject or None
+        The pod's workload; a StatefulSet gives each copy its own volume claims.
+    claim_templates, claims : tuple
+        Objects from the template's file that the cluster does not have yet.
     """
 
     pod: Pod
     group: PodGroup | None = None
+    owner: KubeObject | None = None
+    claim_templates: tuple[ResourceClaimTemplate, ...] = ()
+    claims: tuple[KubeObject, ...] = ()
 
     @property
     def key(self) -> str:
@@ -60,20 +65,48 @@ class Template:
         priorities are doubled, guards with them, and the copies' is one less than that: so they are a level
         of their own, with the same pods above, below and in their way as before.
         """
-        made = _Copies(self, snapshot)
-        for _ in range(copies):
-            made.add()
-        pods = tuple(map(_doubled, snapshot.pods))
-        groups = tuple(map(_doubled, snapshot.pod_groups))
-        changed = replace(
+        doubled = replace(
             snapshot,
-            pods=(*pods, *made.pods),
-            pod_groups=(*groups, *made.groups),
+            pods=tuple(map(_doubled, snapshot.pods)),
+            pod_groups=tuple(map(_doubled, snapshot.pod_groups)),
             composite_pod_groups=tuple(map(_doubled, snapshot.composite_pod_groups)),
-            resource_claims=(*snapshot.resource_claims, *made.claims),
-            persistent_volume_claims=(*snapshot.persistent_volume_claims, *made.volume_claims),
         )
-        return Round(changed, tuple(made.keys))
+        factory = self._factory(doubled)
+        made = islice(self._copies(snapshot, factory), copies)
+        keys = tuple(tuple(item.key for item in objects if isinstance(item, Pod)) for objects in made)
+        return Round(factory.result(), keys)
+
+    def headroom(self, snapshot: Snapshot) -> tuple[int, str]:
+        """Return how many copies admission accepts, and why it rejects the next."""
+        factory = self._factory(snapshot)
+        return factory.headroom(next(self._copies(snapshot, factory)))
+
+    def _factory(self, snapshot: Snapshot) -> PodFactory:
+        templates = (*snapshot.resource_claim_templates, *self.claim_templates)
+        factory = PodFactory(replace(snapshot, resource_claim_templates=templates))
+        factory.store(self.claims)
+        return factory
+
+    def _copies(self, snapshot: Snapshot, factory: PodFactory) -> Iterator[list[KubeObject]]:
+        """Store one copy after another, yielding its pods and claims."""
+        pod = with_spec(self.pod, priority=self.level, node_name=None)
+        pod = after_failed_attempt(pod.model_copy(update={"status": PodStatus(phase="Pending")}))
+        pod_names = _unused(pod, snapshot.pods, snapshot.now)
+        for meta in _unused(self.group or pod, snapshot.pod_groups, snapshot.now):
+            if group := self.group:
+                # A group without a priority has 0. State the level, so that no copy preempts another.
+                unstated = group.spec.priority is None and self.pod.priority
+                spec = group.spec.model_copy(update={} if unstated else {"priority": self.level})
+                factory.store(
+                    [group.model_copy(update={"metadata": meta, "spec": spec, "status": PodGroup().status})]
+                )
+                pod = with_spec(pod, scheduling_group=PodSchedulingGroup(pod_group_name=meta.name))
+            objects: list[KubeObject] = []
+            for member in islice(pod_names, self.size):
+                made = factory.with_claims(pod.model_copy(update={"metadata": member}), self.owner)
+                factory.store(made)
+                objects += made
+            yield objects
 
 
 @dataclass(frozen=True)
@@ -100,104 +133,12 @@ def _doubled(item: _Ranked) -> _Ranked:
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 
 
-class _Copies:
-    """Copies under construction, with names that are free."""
-
-    def __init__(self, template: Template, snapshot: Snapshot) -> None:
-        self._template = template
-        self._now = snapshot.now
-        self._pod_names = _free(template.pod.metadata, (pod.key for pod in snapshot.pods))
-        if template.group is not None:
-            self._group_names = _free(template.group.metadata, (group.key for group in snapshot.pod_groups))
-        self._templates = {item.key: item for item in snapshot.resource_claim_templates}
-        self.pods: list[Pod] = []
-        self.groups: list[PodGroup] = []
-        self.claims: list[ResourceClaim] = []
-        self.volume_claims: list[PersistentVolumeClaim] = []
-        self.keys: list[tuple[str, ...]] = []
-
-    def add(self) -> None:
-        """Make one more copy."""
-        group, level = self._template.group, self._template.level
-        change: dict[str, object] = {"priority": level}
-        if group is not None:
-            name = next(self._group_names)
-            # A group without a priority has 0: copies of that priority state their level, lest one copy
-            # preempt another.
-            unstated = group.spec.priority is None and self._template.pod.priority
-            stated = {} if unstated else {"priority": level}
-            self.groups.append(
-                group.model_copy(
-                    update={
-                        "metadata": self._named(group.metadata, "PodGroup", name),
-                        "spec": group.spec.model_copy(update=stated),
-                    }
-                )
+def _unused(item: KubeObject, existing: Iterable[KubeObject], now: datetime) -> Iterator[ObjectMeta]:
+    """Yield metadata for copies of an object, skipping the names that exist."""
+    taken = {other.name for other in existing if other.namespace == item.namespace}
+    for name in (f"{item.name}-{number}" for number in count()):
+        if name not in taken:
+            uid = stable_uid(item.kind, item.namespace, name)
+            yield item.metadata.model_copy(
+                update={"name": name, "uid": uid, "creation_timestamp": now, "deletion_timestamp": None}
             )
-            change["scheduling_group"] = PodSchedulingGroup(pod_group_name=name)
-        made = [self._pod(change) for _ in range(self._template.size)]
-        self.pods += made
-        self.keys.append(tuple(pod.key for pod in made))
-
-    def _pod(self, change: dict[str, object]) -> Pod:
-        pod = self._template.pod
-        meta = self._named(pod.metadata, "Pod", next(self._pod_names))
-        copy = pod.model_copy(
-            update={
-                "metadata": meta,
-                "spec": pod.spec.model_copy(update={**change, "node_name": type(pod.spec)().node_name}),
-            }
-        )
-        self.volume_claims += _volume_claims_of(copy)
-        own = tuple(self._claims_of(copy))
-        return copy.model_copy(update={"status": PodStatus(phase="Pending", resource_claim_statuses=own)})
-
-    def _claims_of(self, pod: Pod) -> Iterator[PodResourceClaimStatus]:
-        """Make the claims that the claim controller would make for a new pod."""
-        for wanted in pod.spec.resource_claims:
-            template = self._templates.get(f"{pod.namespace}/{wanted.resource_claim_template_name}")
-            if template is None:
-                continue
-            name = f"{pod.name}-{wanted.name}"
-            meta = _owned(pod, "ResourceClaim", name, template.spec.metadata)
-            self.claims.append(ResourceClaim(metadata=meta, spec=template.spec.spec))
-            yield PodResourceClaimStatus(name=wanted.name, resource_claim_name=name)
-
-    def _named(self, meta: ObjectMeta, kind: str, name: str) -> ObjectMeta:
-        uid = _uid(kind, meta.namespace, name)
-        change = {"name": name, "uid": uid, "creation_timestamp": self._now, "deletion_timestamp": None}
-        return meta.model_copy(update=change)
-
-
-def _free(meta: ObjectMeta, taken: Iterator[str]) -> Iterator[str]:
-    """Yield names for copies of an object, those that others have left out."""
-    known = frozenset(taken)
-    names = (f"{meta.name}-{number}" for number in count())
-    return (name for name in names if f"{meta.namespace}/{name}" not in known)
-
-
-def _volume_claims_of(pod: Pod) -> Iterator[PersistentVolumeClaim]:
-    """Make the claims that the controller of ephemeral volumes would make for a new pod."""
-    for volume in pod.spec.volumes:
-        wanted = None if volume.ephemeral is None else volume.ephemeral.volume_claim_template
-        if wanted is not None:
-            name = f"{pod.name}-{volume.name}"
-            meta = _owned(pod, "PersistentVolumeClaim", name, wanted.metadata)
-            yield PersistentVolumeClaim(metadata=meta, spec=wanted.spec)
-
-
-def _owned(pod: Pod, kind: str, name: str, template: ObjectMeta) -> ObjectMeta:
-    """Return the metadata of a claim that goes with a pod."""
-    owner = OwnerReference(api_version="v1", kind="Pod", name=pod.name, uid=pod.metadata.uid, controller=True)
-    return ObjectMeta(
-        name=name,
-        namespace=pod.namespace,
-        uid=_uid(kind, pod.namespace, name),
-        labels=template.labels,
-        annotations=template.annotations,
-        owner_references=(owner,),
-    )
-
-
-def _uid(kind: str, namespace: str, name: str) -> str:
-    return str(uuid5(NAMESPACE_URL, f"kubestow:{kind}/{namespace}/{name}"))

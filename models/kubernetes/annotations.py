@@ -14,6 +14,11 @@ MIRROR: Final = "kubernetes.io/config.mirror"
 """A pod that stands for a static pod of its kubelet's; the value is a hash of that pod."""
 SAFE_TO_EVICT: Final = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
+SAFE_LOCAL_VOLUMES: Final = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+SCALE_DOWN_DISABLED: Final = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+INDEX_FAILURES: Final = "batch.kubernetes.io/job-index-failure-count"
+VPA_UPDATES: Final = "vpaUpdates"
+"""Marks a pod whose resources the Vertical Pod Autoscaler set at admission."""
 RUNS_FOR: Final = "simulate.kubestow/runs-for-ns"
 """How long a pod of a simulation runs once it has started, until it succeeds (nanoseconds)."""
 
@@ -21,6 +26,13 @@ READ_ANNOTATIONS: Final = frozenset(
     (
         *(BIND_COMPLETED, SELECTED_NODE, BETA_CLASS, IS_DEFAULT_CLASS, MIGRATED_PLUGINS),
         *(EXTENDED_RESOURCE_CLAIM, REVISION, COMPLETION_INDEX, MIRROR, RUNS_FOR),
-        *(SAFE_TO_EVICT, DO_NOT_DISRUPT),
+        *(
+            SAFE_TO_EVICT,
+            DO_NOT_DISRUPT,
+            SAFE_LOCAL_VOLUMES,
+            SCALE_DOWN_DISABLED,
+            INDEX_FAILURES,
+            VPA_UPDATES,
+        ),
     )
 )

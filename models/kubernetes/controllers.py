@@ -1,6 +1,6 @@
 """Namespaces, services and the controllers that own pods."""
 
-from typing import ClassVar
+from typing import ClassVar, Literal
 
 from pydantic import Field
 
@@ -131,6 +131,34 @@ class Deployment(KubeObject):
     spec: DeploymentSpec = shared(DeploymentSpec())
 
 
+class ExitCodeRequirement(KubeModel):
+    """The exit codes that a pod failure rule matches."""
+
+    operator: Literal["In", "NotIn"] = "In"
+    values: tuple[Int32, ...] = ()
+
+
+class PodConditionPattern(KubeModel):
+    """A pod condition that a pod failure rule matches."""
+
+    type: str = ""
+    status: str = "True"
+
+
+class PodFailureRule(KubeModel):
+    """What a Job does about a matching failed pod."""
+
+    action: str = "Count"
+    on_exit_codes: ExitCodeRequirement | None = None
+    on_pod_conditions: tuple[PodConditionPattern, ...] = ()
+
+
+class PodFailurePolicy(KubeModel):
+    """Rules for failed pods; the first match applies."""
+
+    rules: tuple[PodFailureRule, ...] = ()
+
+
 class JobSpec(KubeModel):
     """How many pods run at once, and how many must succeed."""
 
@@ -138,6 +166,10 @@ class JobSpec(KubeModel):
     completions: Int32 | None = None
     completion_mode: str = "NonIndexed"
     suspend: Bool = False
+    backoff_limit: Int32 | None = None
+    backoff_limit_per_index: Int32 | None = None
+    pod_failure_policy: PodFailurePolicy | None = None
+    pod_replacement_policy: str | None = None
     selector: LabelSelector | None = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
 
@@ -147,6 +179,7 @@ class JobStatus(KubeModel):
 
     active: Int32 = 0
     succeeded: Int32 = 0
+    failed: Int32 = 0
     conditions: tuple[Condition, ...] = ()
 
 

@@ -28,6 +28,9 @@ KIND_NAMES = (
     "CSIDriver",
     "CSIStorageCapacity",
     "VolumeAttachment",
+    "LimitRange",
+    "ResourceQuota",
+    "RuntimeClass",
     "KubeSchedulerConfiguration",
     "SnapshotInfo",
 )

@@ -1,11 +1,33 @@
 """The model of each kind that kubestow reads."""
 
-from . import config, controllers, node, pod, policy, resource_api, scheduling, snapshot_info, storage
+from . import (
+    admission_policies,
+    config,
+    controllers,
+    node,
+    pod,
+    policy,
+    resource_api,
+    scheduling,
+    snapshot_info,
+    storage,
+)
 from .config import KubeSchedulerConfiguration
 from .kind_names import KIND_NAMES
 from .meta import KubeObject
 
-_MODULES = (config, controllers, node, pod, policy, resource_api, scheduling, snapshot_info, storage)
+_MODULES = (
+    admission_policies,
+    config,
+    controllers,
+    node,
+    pod,
+    policy,
+    resource_api,
+    scheduling,
+    snapshot_info,
+    storage,
+)
 
 KINDS: dict[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = {
     kind: next(getattr(module, kind) for module in _MODULES if hasattr(module, kind)) for kind in KIND_NAMES

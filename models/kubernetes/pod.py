@@ -171,6 +171,8 @@ class PodSpec(KubeModel):
     resource_claims: tuple[PodResourceClaim, ...] = ()
     resources: ResourceRequirements | None = None
     overhead: dict[str, AmountField] = Field(default_factory=dict)
+    runtime_class_name: str | None = None
+    active_deadline_seconds: Int64 | None = None
     host_network: Bool = False
     host_users: Bool | None = None
     restart_policy: str = "Always"

@@ -49,7 +49,8 @@ _UNREAD: Final = {
     "DeviceRequestAllocationResult": "skipNodeOperations",
     "DeviceSubRequest": "derivedAttributes",
     "DeviceTaintRule": "status",
-    "EmptyDirVolumeSource": "medium sizeLimit",
+    "EmptyDirVolumeSource": "sizeLimit",
+    "ExitCodeRequirement": "containerName",
     "ExactDeviceRequest": "derivedAttributes",
     "HostPathVolumeSource": "path type",
     "ISCSIVolumeSource": (
@@ -57,13 +58,12 @@ _UNREAD: Final = {
     ),
     "ImageVolumeSource": "pullPolicy",
     "JobSpec": (
-        "activeDeadlineSeconds backoffLimit backoffLimitPerIndex managedBy manualSelector "
-        "maxFailedIndexes podFailurePolicy podReplacementPolicy scheduling successPolicy "
+        "activeDeadlineSeconds managedBy manualSelector "
+        "maxFailedIndexes scheduling successPolicy "
         "ttlSecondsAfterFinished"
     ),
     "JobStatus": (
-        "completedIndexes completionTime failed failedIndexes ready startTime terminating "
-        "uncountedTerminatedPods"
+        "completedIndexes completionTime failedIndexes ready startTime terminating uncountedTerminatedPods"
     ),
     "KubeSchedulerConfiguration": (
         "clientConnection delayCacheUntilActive enableContentionProfiling enableProfiling extenders "
@@ -98,9 +98,9 @@ _UNREAD: Final = {
     "PodGroupSpec": "podGroupTemplateRef",
     "PodResourceClaim": "source",
     "PodSpec": (
-        "activeDeadlineSeconds automountServiceAccountToken dnsConfig dnsPolicy enableServiceLinks "
+        "automountServiceAccountToken dnsConfig dnsPolicy enableServiceLinks "
         "ephemeralContainers evictionResponders hostAliases hostIPC hostPID hostname "
-        "hostnameOverride imagePullSecrets os readinessGates runtimeClassName securityContext "
+        "hostnameOverride imagePullSecrets os readinessGates securityContext "
         "serviceAccount serviceAccountName setHostnameAsFQDN shareProcessNamespace subdomain"
     ),
     "PodStatus": (
@@ -119,6 +119,8 @@ _UNREAD: Final = {
     "ResourceClaimStatus": "deallocationRequested driverName",
     "ResourceSlice": "driverName namedResources nodeName",
     "ResourceSliceSpec": "partitionTypeAttribute skipNodeOperations",
+    "ResourceQuotaStatus": "hard",
+    "RuntimeClass": "handler",
     "Service": "status",
     "ServiceSpec": (
         "allocateLoadBalancerNodePorts clusterIPs externalIPs externalName externalTrafficPolicy "

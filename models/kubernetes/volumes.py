@@ -52,6 +52,8 @@ class PersistentVolumeClaimVolumeSource(KubeModel):
 class EmptyDirVolumeSource(KubeModel):
     """A directory of the node that goes with the pod."""
 
+    medium: str = ""
+
 
 class HostPathVolumeSource(KubeModel):
     """A directory of the node that stays there."""

@@ -2,8 +2,11 @@
 
 from typing import Final
 
+from ..kubernetes.affinity import Affinity, NodeAffinity
 from ..kubernetes.annotations import MIRROR
+from ..kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from ..kubernetes.pod import Pod
+from .owners import with_spec
 
 _NAME: Final = "metadata.name"
 
@@ -35,3 +38,14 @@ def node_meant(pod: Pod) -> str:
         for value in field.values
     )
     return next(named, "")
+
+
+def pinned_to(pod: Pod, node: str) -> Pod:
+    """Replace a pod's required node affinity with the name of one node."""
+    affinity = pod.spec.affinity or Affinity()
+    name = NodeSelectorRequirement(key=_NAME, operator="In", values=(node,))
+    required = NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
+    of_node = (affinity.node_affinity or NodeAffinity()).model_copy(
+        update={"required_during_scheduling_ignored_during_execution": required}
+    )
+    return with_spec(pod, affinity=affinity.model_copy(update={"node_affinity": of_node}))

@@ -1,6 +1,6 @@
 """What becomes of a cluster when pods leave: their claims, and those that their controllers make again.
 
-A pod that is made again has the same name and specification, without a node. Claims that were made for it
+A pod that is made again has the same name and comes from the pod factory. Claims that were made for it
 alone are made again, too, and so are its ephemeral volumes; a claim that others share is released, and has no
 devices any more where it was the last one that held it.
 
@@ -13,10 +13,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
 from ..kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from ..kubernetes.pod import PodStatus
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
 from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
-from .remade import made_again
+from .jobs import failing_jobs
+from .pod_factory import PodFactory
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -35,19 +37,45 @@ def without_pods(snapshot: Snapshot, gone: Collection[str], again: Collection[st
     leaving = {pod.key: pod for pod in snapshot.pods if pod.key in gone or pod.key in again}
     owners = {(pod.namespace, pod.name, pod.metadata.uid): key in again for key, pod in leaving.items()}
     volumes = _Volumes(snapshot, owners)
-    return replace(
+    factory = PodFactory(snapshot)
+    new = {key: _replacement(factory, pod) for key, pod in leaving.items() if key in again}
+    factory.quotas.charge(leaving.values(), -1)
+    factory.quotas.charge(new.values())
+    after = replace(
         snapshot,
-        pods=tuple(
-            made_again(pod, snapshot.now) if pod.key in again else pod
-            for pod in snapshot.pods
-            if pod.key not in gone
-        ),
+        pods=tuple(new.get(pod.key, pod) for pod in snapshot.pods if pod.key not in gone),
+        resource_quotas=factory.quotas.updated(),
         resource_claims=_claims(snapshot, leaving, owners),
         persistent_volume_claims=volumes.claims,
         persistent_volumes=tuple(
             item for item in snapshot.persistent_volumes if item.name not in volumes.released
         ),
     )
+
+    factory = PodFactory(after)
+    for pod in new.values():
+        factory.store(factory.with_claims(pod))
+    return factory.result()
+
+
+def _replacement(factory: PodFactory, old: Pod) -> Pod:
+    """Return a replacement that takes over the old pod's generated claims, which are reset."""
+    status = PodStatus(phase="Pending", resource_claim_statuses=old.status.resource_claim_statuses)
+    return factory.replacement(old).model_copy(update={"status": status})
+
+
+def not_replaced(
+    snapshot: Snapshot, pods: Collection[Pod], lost_nodes: Collection[str] = ()
+) -> dict[str, str]:
+    """Return why some deleted pods get no working replacement although they have a controller."""
+    factory = PodFactory(snapshot)
+    reasons = dict.fromkeys(sorted(failing_jobs(factory.owners, pods)), "its Job fails")
+    for pod in pods:
+        if (template := factory.owners.template(pod)) and template.spec.node_name in lost_nodes:
+            reasons[pod.key] = "its template names the lost node"
+        elif factory.rejects_replacement(pod):
+            reasons[pod.key] = "a LimitRange or ResourceQuota rejects the new pod"
+    return reasons
 
 
 def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:

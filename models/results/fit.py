@@ -36,6 +36,7 @@ class Fit(DocumentModel):
     """How many copies fit.
 
     `tried` copies were in the queue; `enough` says that it was asked for no more than these, and all fit.
+    `rejected` is why admission refuses the next copy, if that is what limits the count.
     """
 
     instance: str
@@ -45,6 +46,7 @@ class Fit(DocumentModel):
     evict: bool
     tried: int
     enough: bool
+    rejected: str | None = None
     optimal: Fitting
     greedy: Fitting
     limits: Limits | None

@@ -16,7 +16,7 @@ from ...models import tiers
 from ...models.progress import unwatched
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
-from ...solver.deadline import monotonic
+from ...solver.deadline import Deadline, monotonic
 from .fit_gangs import are_plain, plain_pods_first
 
 if TYPE_CHECKING:
@@ -40,6 +40,9 @@ _GANG_SHARE: Final = 0.1
 
 # The share of the time that is left for plain pods in place of gangs.
 _PLAIN_SHARE: Final = 0.5
+
+# Pods that are tried however short the time limit is.
+_ALWAYS_TRIED: Final = 256
 
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
@@ -79,7 +82,7 @@ def fit(
     Parameters
     ----------
     search : SolveOptions
-        `time_limit` is for everything; the number of greedy's tries is not cut.
+        `time_limit` is for everything.
     waited : float
         Seconds that it took to read the input.
 
@@ -89,12 +92,15 @@ def fit(
         Where the round needs what this release does not support.
     """
     start = monotonic()
+    deadline = Deadline(start + search.time_limit)
+    admitted, rejection = template.headroom(snapshot)
     if wanted.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
     limits = search.limits if wanted.evict else replace(search.limits, evictions=0)
     search = replace(search, limits=limits)
     limit = MOST_PODS // template.size if wanted.most is None else wanted.most
-    number = _beyond_greedy(snapshot, template, limit, limits, watch)
+    limit = min(limit, admitted)
+    number = _beyond_greedy(snapshot, template, limit, limits, watch, deadline)
     share = _GANG_SHARE if template.size > 1 else 1.0
     plain: PlainPods | None = None
 
@@ -103,6 +109,7 @@ def fit(
         return replace(search, time_limit=max(share * left, _INSTANT))
 
     while True:
+        began = monotonic()
         around = template.beside(snapshot, number)
         if plain is None and are_plain(template, search):
             plain = plain_pods_first(snapshot, template, around, timed(_PLAIN_SHARE), progress, watch)
@@ -110,13 +117,15 @@ def fit(
         stopped = plain is not None and plain.plan.stats.interrupted
         limited = timed(0 if stopped else share)
         optimal, greedy = solve_both(around.snapshot, limited, progress, watch=watch, known=known)
-        ours = _fitting(optimal, around, template, plain, open_ended=wanted.most is None)
+        ours = _fitting(optimal, around, template, plain, open_ended=number not in (wanted.most, admitted))
         if stopped or optimal.stats.interrupted or ours.proven:
             break
         if ours.copies < number or number == limit:
             if share == 1.0:
                 break
             share = 1.0
+        elif deadline.remaining < 2 * (monotonic() - began):
+            break
         else:
             number, plain = min(limit, 2 * number), None
     stats = optimal.stats.model_copy(
@@ -133,6 +142,7 @@ def fit(
         evict=wanted.evict,
         tried=number,
         enough=ours.copies == wanted.most,
+        rejected=rejection if ours.copies == admitted else None,
         optimal=ours,
         greedy=_fitting(greedy, around, template, open_ended=True),
         limits=optimal.limits,
@@ -141,13 +151,22 @@ def fit(
 
 
 def _beyond_greedy(
-    snapshot: Snapshot, template: Template, limit: int, limits: EvictionLimits, watch: ProgressListener
+    snapshot: Snapshot,
+    template: Template,
+    limit: int,
+    limits: EvictionLimits,
+    watch: ProgressListener,
+    deadline: Deadline,
 ) -> int:
-    """Return a number of copies that greedy does not place all, or the limit."""
+    """Return a number of copies that greedy does not place all, the limit, or what time permits."""
     number = min(limit, FIRST)
     while number < limit:
+        began = monotonic()
         around = template.beside(replace(snapshot, limits=limits), number)
         if _copies(solve_greedy_round(around.snapshot, watch=watch).plan, around) < number:
+            break
+        # Twice the copies must be tried here and then solved by both schedulers.
+        if number * template.size >= _ALWAYS_TRIED and deadline.remaining < 6 * (monotonic() - began):
             break
         number = min(limit, 2 * number)
     return number

@@ -15,14 +15,13 @@ from typing import TYPE_CHECKING
 from ...framework.build import build_cluster
 from ...framework.state.moves import Bind, Leave
 from ...models import tiers
-from ...models.inputs.template import Template
 from ...solver.api import solve_round
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.replay import follow, inadmissible
 
 if TYPE_CHECKING:
     from ...framework.state.moves import Move
-    from ...models.inputs.template import Round
+    from ...models.inputs.template import Round, Template
     from ...models.plan import Plan
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
@@ -78,7 +77,7 @@ def plain_pods_first(
 ) -> PlainPods:
     """Solve the round of some gangs (`Template.beside`) with plain pods in their place."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})
-    alone = Template(template.pod.model_copy(update={"spec": spec}))
+    alone = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
     around = alone.beside(snapshot, len(gangs.copies) * template.size)
     solved = solve_round(around.snapshot, search, progress, watch=watch)
     return PlainPods(solved.plan, _with_gangs(solved, around, template, gangs, search))

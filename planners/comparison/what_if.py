@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from ...models.errors import is_interrupt
-from ...models.kubernetes.admission import PriorityClasses, admit
-from ...models.kubernetes.requests import in_units, pod_requests
+from ...framework.build import build_cluster
+from ...framework.rules.spread import fallen_back_constraints
+from ...instances.parsing.objects import first_few
+from ...instances.what_if.apply import changed_by
+from ...models.errors import KubestowError, is_interrupt
+from ...models.inputs.changes import Outage, ZoneDown
+from ...models.lifecycle.pod_factory import after_failed_attempt
 from ...models.lifecycle.recount import counted_anew
 from ...models.progress import unwatched
 from ...models.results.what_if import (
@@ -20,22 +24,19 @@ from ...models.results.what_if import (
     WhatIfTier,
 )
 from ...models.tiers import importance
-from ...simulation.daemons import daemons_on
-from ...solver.api import SolveOptions, solve_both
+from ...simulation.node_pods import NodePods
+from ...solver.api import SolveOptions, solve_both, solve_greedy_round
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ...models.inputs.changes import Changed
-    from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
     from ...models.plan import Plan, Tier
     from ...models.progress import ProgressListener
     from ...models.results.what_if import Fate
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback
-
-_PODS: Final = "pods"
 
 
 def what_if(
@@ -88,6 +89,12 @@ def what_if(
         try:
             same = cluster == snapshot
             after = before if same else _solved(cluster, options, progress, watch, 0.0)
+            if retried := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
+                after = _solved(retried, options, progress, watch, 0.0)
+            differences = _outage_notes(
+                snapshot, changed, _places(cluster, after.greedy, changed.unreachable), options
+            )
+            changed = replace(changed, notes=(*changed.notes, *differences))
         except BaseException as error:
             if not is_interrupt(error):
                 raise
@@ -109,6 +116,49 @@ def _solved(
     return Round(optimal=optimal, greedy=greedy)
 
 
+def _with_fallbacks(snapshot: Snapshot, changed: Changed, *plans: Plan) -> Snapshot | None:
+    """Mark the new pods that stayed pending as tried; None if no fallback criterion holds as a result."""
+    failed = {item.pod for plan in plans for item in plan.unschedulable} & {
+        *changed.new_pods,
+        *changed.made_again,
+    }
+    if not failed or any(plan.stats.interrupted for plan in plans):
+        return None
+    tried = {pod.key: after_failed_attempt(pod) for pod in snapshot.pods if pod.key in failed}
+    cluster = build_cluster(replace(snapshot, pods=tuple(tried.values())))
+    if not any(fallen_back_constraints(cluster, i) for i in cluster.pending):
+        return None
+    return replace(snapshot, pods=tuple(tried.get(pod.key, pod) for pod in snapshot.pods))
+
+
+def _outage_notes(
+    snapshot: Snapshot, changed: Changed, places: Mapping[str, str | None], options: SolveOptions | None
+) -> Iterator[str]:
+    """Say if kube-scheduler runs other pods when a lost zone's nodes are not deleted."""
+    changes = tuple(
+        Outage(c.value, c.key) if isinstance(c, ZoneDown) else c for c in changed.change_set.changes
+    )
+    if changes == changed.change_set.changes:
+        return
+    try:
+        other = changed_by(snapshot, replace(changed.change_set, changes=changes))
+    except KubestowError:  # a later change depends on the deletion
+        return
+    cluster = replace(settled(snapshot, other)[0], limits=(options or SolveOptions()).limits)
+    plan = solve_greedy_round(cluster).plan
+    if retried := _with_fallbacks(cluster, other, plan):
+        plan = solve_greedy_round(retried).plan
+    deleted, kept = (
+        {pod for pod, node in each.items() if node}
+        for each in (places, _places(cluster, plan, other.unreachable))
+    )
+    if deleted != kept:
+        yield (
+            f"this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs {len(kept)} "
+            f"pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ kept))}"
+        )
+
+
 def _was_interrupted(solved: Round) -> bool:
     return solved.optimal.stats.interrupted or solved.greedy.stats.interrupted
 
@@ -127,29 +177,14 @@ def settled(before: Snapshot, changed: Changed) -> tuple[Snapshot, tuple[str, ..
     """
     snapshot = changed.snapshot
     nodes = {node.name: node for node in snapshot.nodes}
-    classes = PriorityClasses(snapshot.priority_classes)
     daemons: list[Pod] = []
-    for name in changed.new_nodes:
-        coming = daemons_on(nodes[name], snapshot.daemon_sets, snapshot.feature_gates)
-        daemons += _on_node(nodes[name], [admit(pod, classes) for pod in coming])
-    if daemons:
+    if changed.new_nodes:
+        pods = NodePods(before, snapshot)
+        daemons = [
+            pod for name in changed.new_nodes for pod in pods.of(nodes[name], changed.peers.get(name, ()))
+        ]
         snapshot = replace(snapshot, pods=(*snapshot.pods, *daemons))
     return counted_anew(before, snapshot), tuple(pod.key for pod in daemons)
-
-
-def _on_node(node: Node, daemons: Sequence[Pod]) -> Iterator[Pod]:
-    """Bind daemons to their new node as far as it has room, by priority; the others wait for it."""
-    free = in_units(node.status.allocatable)
-    for pod in sorted(daemons, key=lambda pod: -pod.priority):
-        asked = {**pod_requests(pod), _PODS: 1}
-        if any(amount > free.get(name, 0) for name, amount in asked.items() if amount):
-            yield pod
-            continue
-        for name, amount in asked.items():
-            free[name] = free.get(name, 0) - amount
-        spec = pod.spec.model_copy(update={"node_name": node.name})
-        status = pod.status.model_copy(update={"phase": "Running"})
-        yield pod.model_copy(update={"spec": spec, "status": status})
 
 
 # -- side by side ------------------------------------------------------------
@@ -214,7 +249,7 @@ def _pods(
     before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: Changed, daemons: set[str]
 ) -> Iterator[WhatIfPod]:
     """Yield the pods with another fate, by name; new daemons are told elsewhere."""
-    old, new = _places(*before), _places(*after)
+    old, new = _places(*before), _places(*after, changed.unreachable)
     gone = [{item.pod for item in plan.evictions} for _, plan in (before, after)]
     lost, removed, made = {*changed.lost}, {*changed.removed}, {*changed.new_pods}
     for pod in sorted((old.keys() | new.keys()) - daemons):
@@ -240,11 +275,14 @@ def _change(before: str | None, after: str | None) -> Fate | None:
     return "waits" if after is None else "moves"
 
 
-def _places(snapshot: Snapshot, plan: Plan) -> dict[str, str | None]:
+def _places(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:
     """Return where each pod of a round is in the end; None is nowhere."""
     placed, evicted = plan.placed(), {item.pod for item in plan.evictions}
-    return {
+    places = {
         pod.key: None if pod.key in evicted else pod.spec.node_name or placed.get(pod.key)
         for pod in snapshot.pods
         if not pod.is_terminal
     }
+
+    down = set(unreachable)
+    return {pod: None if node in down else node for pod, node in places.items()}

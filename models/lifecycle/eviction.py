@@ -1,0 +1,37 @@
+"""The eviction API's decision, for the planners and the simulator.
+
+Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ..kubernetes.budgets import is_healthy
+from ..kubernetes.pod import Pod
+from ..kubernetes.policy import PodDisruptionBudget
+
+
+def ignores_budgets(pod: Pod) -> bool:
+    """Whether the API evicts a pod without looking at any PodDisruptionBudget."""
+    return pod.is_terminal or pod.is_terminating or pod.status.phase == "Pending" or not pod.spec.node_name
+
+
+def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gained: int = 0) -> bool:
+    """Whether evicting a pod uses up a disruption, once the budget has `gained` more healthy pods."""
+    status = budget.status
+    if ignores_budgets(pod) or pod.name in status.disrupted_pods:
+        return False
+    if is_healthy(pod, status.disrupted_pods, now):
+        return True
+    always = budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
+    return not (always or status.current_healthy + gained >= status.desired_healthy > 0)
+
+
+def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
+    """Return what a budget allows once it has `gained` more healthy pods than its status counts."""
+    status = budget.status
+    if not (status.expected_pods or status.desired_healthy):  # without counts, a deficit is unknown
+        gained = min(gained, 0)
+    surplus = status.disruptions_allowed or min(status.current_healthy - status.desired_healthy, 0)
+    return max(surplus + gained, 0)

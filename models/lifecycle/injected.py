@@ -1,0 +1,80 @@
+"""Infer what admission webhooks add to a pod, by comparing an existing pod with its template."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from fractions import Fraction
+from typing import Final
+
+from ..kubernetes.annotations import VPA_UPDATES
+from ..kubernetes.pod import Pod, PodSpec
+from .daemons import is_daemon
+from .owners import with_spec
+
+_OPTIONAL: Final = (
+    "affinity",
+    "topology_spread_constraints",
+    "overhead",
+    "runtime_class_name",
+    "resources",
+    "resource_claims",
+    "scheduler_name",
+)
+_UNSET: Final = PodSpec()
+
+
+def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
+    """Add to a new pod what `sibling` has beyond `base`, the template that it was created from."""
+    spec, seen = pod.spec, sibling.spec
+    fields = {
+        name: getattr(seen, name)
+        for name in _OPTIONAL
+        if getattr(spec, name) == getattr(base, name) == getattr(_UNSET, name)
+    }
+    selector = {key: value for key, value in seen.node_selector.items() if key not in base.node_selector}
+    tolerations = [item for item in seen.tolerations if item not in (*base.tolerations, *spec.tolerations)]
+    return with_spec(
+        pod,
+        **fields,
+        containers=_containers(spec.containers, seen.containers, base.containers, sibling),
+        init_containers=_containers(
+            spec.init_containers, seen.init_containers, base.init_containers, sibling
+        ),
+        node_selector=selector | spec.node_selector,
+        tolerations=(*spec.tolerations, *tolerations),
+        # Whoever lifted the sibling's gates will lift them again.
+        scheduling_gates=tuple(
+            gate
+            for gate in spec.scheduling_gates
+            if gate in seen.scheduling_gates or gate not in base.scheduling_gates
+        ),
+    )
+
+
+def _containers(
+    wanted: tuple[Container, ...], seen: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
+) -> tuple[Container, ...]:
+    new, running, original = ({item.name: item for item in items} for items in (wanted, seen, base))
+    if original.keys() - running.keys():  # the sibling is from another revision
+        return wanted
+    for name in new.keys() & original.keys():
+        own, actual, stated = (items[name].resources for items in (new, running, original))
+        resources = {
+            "requests": _amounts(own.requests, actual.requests, stated.limits | stated.requests, sibling),
+            "limits": _amounts(own.limits, actual.limits, stated.limits, sibling),
+        }
+        new[name] = new[name].model_copy(update={"resources": own.model_copy(update=resources)})
+    return tuple(item for name, item in (running | new).items() if name in new or name not in original)
+
+
+def _amounts(
+    own: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
+) -> dict[str, Fraction]:
+    """Merge amounts. The template's usually wins, because the sibling may have been resized in place."""
+    autoscaled = VPA_UPDATES in sibling.metadata.annotations
+    return own | {
+        name: amount
+        for name, amount in actual.items()
+        if own.get(name) == stated.get(name)
+        and (name not in own or autoscaled or (is_daemon(sibling) and amount > own[name]))
+    }

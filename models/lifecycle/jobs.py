@@ -1,0 +1,59 @@
+"""How many evictions a Job survives. An evicted pod counts as failed unless a rule ignores it.
+
+Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from ..kubernetes.annotations import INDEX_FAILURES
+from ..kubernetes.controllers import Job, PodFailureRule
+from ..kubernetes.label_selectors import int64
+from ..kubernetes.pod import Pod
+from .owners import Owners
+
+_DEFAULT_BACKOFF_LIMIT: Final = 6
+_KILLED: Final = (137, 143)  # exit codes after SIGKILL and SIGTERM
+
+
+def retries_left(job: Job, pod: Pod) -> int | None:
+    """Return how many more evictions a Job tolerates, None for any; 0 if evicting `pod` fails it."""
+    spec = job.spec
+    rules = spec.pod_failure_policy.rules if spec.pod_failure_policy else ()
+    action = next((rule.action for rule in rules if _matches_eviction(rule)), "Count")
+    if action != "Count":
+        return None if action == "Ignore" else 0
+    if spec.backoff_limit_per_index is not None:
+        if (int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0) >= spec.backoff_limit_per_index:
+            return 0
+        if spec.backoff_limit is None:
+            return None
+    limit = _DEFAULT_BACKOFF_LIMIT if spec.backoff_limit is None else spec.backoff_limit
+    return max(limit - job.status.failed, 0)
+
+
+def failing_jobs(owners: Owners, evicted: Iterable[Pod]) -> set[str]:
+    """Return the keys of the evicted pods whose Job does not survive these evictions."""
+    of_jobs = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
+    counts = Counter(job.key for job, _ in of_jobs)
+    return {
+        pod.key
+        for job, pod in of_jobs
+        if (left := retries_left(job, pod)) is not None and counts[job.key] > left
+    }
+
+
+def _matches_eviction(rule: PodFailureRule) -> bool:
+    if codes := rule.on_exit_codes:
+        # The exit code is not known in advance, so assume the less favourable one.
+        matches = [(code in codes.values) == (codes.operator == "In") for code in _KILLED]
+        return all(matches) if rule.action == "Ignore" else any(matches)
+    return any((item.type, item.status) == ("DisruptionTarget", "True") for item in rule.on_pod_conditions)
+
+
+def job_labels(job: Job) -> dict[str, str]:
+    """Return the labels that every pod of a Job gets."""
+    return {"batch.kubernetes.io/job-name": job.name, "job-name": job.name}

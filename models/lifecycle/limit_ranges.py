@@ -1,0 +1,76 @@
+"""LimitRange admission: default resources, and the bounds that a new pod must respect.
+
+Sources: kubernetes plugin/pkg/admission/limitranger, pkg/apis/core/v1/defaults.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Mapping, Sequence
+from fractions import Fraction
+
+from ..kubernetes.admission_policies import LimitRange, LimitRangeItem
+from ..kubernetes.pod import Pod, ResourceRequirements
+from ..kubernetes.quantity import format_quantity
+from ..kubernetes.requests import aggregate_containers
+from .owners import with_spec
+
+
+def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
+    """Fill in the requests and limits that a pod's containers omit."""
+    requests: dict[str, Fraction] = {}
+    limits: dict[str, Fraction] = {}
+    for item in (item for each in reversed(ranges) for item in each.spec.limits if item.type == "Container"):
+        limits |= item.max | item.default
+        requests |= item.min | item.max | item.default | item.default_request
+    if not requests:
+        return pod
+
+    def filled(container: Container) -> Container:
+        own = container.resources
+        resources = own.model_copy(
+            update={"requests": requests | own.requests, "limits": limits | own.limits}
+        )
+        return container.model_copy(update={"resources": resources})
+
+    return with_spec(
+        pod,
+        containers=tuple(map(filled, pod.spec.containers)),
+        init_containers=tuple(map(filled, pod.spec.init_containers)),
+    )
+
+
+def pod_resources(pod: Pod) -> ResourceRequirements:
+    """Return a pod's total requests and limits, without overhead."""
+    own = pod.spec.resources or ResourceRequirements()
+    requests = aggregate_containers(pod, lambda container: container.resources.requests)
+    limits = aggregate_containers(pod, lambda container: container.resources.limits)
+    return own.model_copy(update={"requests": requests | own.requests, "limits": limits | own.limits})
+
+
+def range_violations(pod: Pod, ranges: Sequence[LimitRange]) -> Iterator[str]:
+    """Yield the reasons for which LimitRanges reject a pod that has its defaults."""
+    for limit_range in ranges:
+        containers = [item.resources for item in (*pod.spec.containers, *pod.spec.init_containers)]
+        subjects = {"Container": containers, "Pod": [pod_resources(pod)]}
+        for item in limit_range.spec.limits:
+            for resources in subjects.get(item.type, ()):
+                for rule, name, bound in _broken(item, resources.requests, resources.limits):
+                    amount = format_quantity(bound)
+                    yield f"LimitRange {limit_range.key}: the {rule} for {name} per {item.type} is {amount}"
+
+
+def _broken(
+    item: LimitRangeItem, requests: Mapping[str, Fraction], limits: Mapping[str, Fraction]
+) -> Iterator[tuple[str, str, Fraction]]:
+    for name, bound in item.min.items():
+        if requests.get(name, 0) < bound:
+            yield "minimum", name, bound
+    for name, bound in item.max.items():
+        if name not in limits or max(limits[name], requests.get(name, 0)) > bound:
+            yield "maximum", name, bound
+    for name, bound in item.max_limit_request_ratio.items():
+        if not limits.get(name) or limits[name] > bound * requests.get(name, 0):
+            yield "maximum ratio of limit to request", name, bound
+    for name, bound in item.default.items():
+        if limits.get(name) == bound < requests.get(name, 0):
+            yield "default limit", name, bound

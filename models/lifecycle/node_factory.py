@@ -1,0 +1,114 @@
+"""Create nodes as they are once they have joined and are ready, and cordon them (docs/lifecycle.md).
+
+Sources: kubernetes pkg/kubelet/kubelet_node_status.go; autoscaler cluster-autoscaler/utils/taints.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime
+from typing import Final
+
+from ..kubernetes.meta import ObjectMeta
+from ..kubernetes.node import ZONE, Node, NodeSpec, Taint
+
+HOST: Final = "kubernetes.io/hostname"
+CORDON_TAINT: Final = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
+_OS: Final = "kubernetes.io/os"
+_ARCH: Final = "kubernetes.io/arch"
+_CONTROL_PLANE: Final = frozenset(
+    f"node-role.kubernetes.io/{role}" for role in ("control-plane", "master", "controlplane", "etcd")
+)
+_TRANSIENT: Final = (
+    "node.kubernetes.io/",
+    "node.cloudprovider.kubernetes.io/",
+    "node.cluster.x-k8s.io/uninitialized",
+    *(f"{kind}-taint.cluster-autoscaler.kubernetes.io/" for kind in ("ignore", "startup", "status")),
+    "ToBeDeletedByClusterAutoscaler",
+    "DeletionCandidateOfClusterAutoscaler",
+    "cloud.google.com/impending-node-termination",
+    "NodeWithImpairedVolumes",
+    *(f"karpenter.sh/{name}" for name in ("disrupted", "disruption", "unregistered")),
+)
+"""Prefixes of the taints that reflect a node's startup, condition or removal."""
+
+
+def is_control_plane(node: Node) -> bool:
+    """Whether a label or taint gives a node a control-plane role."""
+    return not _CONTROL_PLANE.isdisjoint((*node.metadata.labels, *(taint.key for taint in node.spec.taints)))
+
+
+def cordoned(node: Node, *, on: bool = True) -> Node:
+    """Set or clear `unschedulable`, and the taint that the node controller keeps in step with it."""
+    taints = tuple(taint for taint in node.spec.taints if taint.key != CORDON_TAINT.key)
+    spec = node.spec.model_copy(
+        update={"unschedulable": on, "taints": (*taints, CORDON_TAINT) if on else taints}
+    )
+    return node.model_copy(update={"spec": spec})
+
+
+class NodeFactory:
+    """Creates nodes from a group's template, or from one of the `existing` nodes.
+
+    Attributes
+    ----------
+    peers : tuple of str
+        The existing nodes that a new one resembles: the copied node, the group's nodes, or all workers.
+    """
+
+    def __init__(self, template: Node, existing: Sequence[Node]) -> None:
+        self._template = template
+        labels = template.metadata.labels
+        copied = any(node is template for node in existing)
+        workers = [node for node in existing if not is_control_plane(node)]
+        pool = {key: value for key, value in labels.items() if key not in (HOST, ZONE)}.items()
+        peers = (
+            [template]
+            if copied
+            else [node for node in workers if pool <= node.metadata.labels.items()] or workers
+        )
+        self.peers = tuple(node.name for node in peers)
+        self._per_node = [HOST]
+        if copied or HOST in labels:
+            self._per_node += (
+                key
+                for key, value in labels.items()
+                if value == template.name and "pool" not in key and "group" not in key
+            )
+        self._labels: dict[str, str] = {}
+        for key, default in ((_OS, "linux"), (_ARCH, "amd64")):
+            seen = {node.metadata.labels.get(key, default) for node in peers}
+            value = (
+                labels.get(key) or labels.get(f"beta.{key}") or (seen.pop() if len(seen) == 1 else default)
+            )
+            self._labels |= {key: value, f"beta.{key}": value}
+        if not copied and ZONE in labels:
+            self._labels |= _zone_labels(labels[ZONE], workers)
+        self._labels |= labels
+
+    def create(self, name: str, now: datetime | None = None) -> Node:
+        """Return a new, ready node."""
+        template = self._template
+        labels = self._labels | dict.fromkeys(self._per_node, name)
+        meta = ObjectMeta(
+            name=name, labels=labels, annotations=template.metadata.annotations, creation_timestamp=now
+        )
+        taints = tuple(
+            taint
+            for taint in template.spec.taints
+            if not taint.key.startswith(_TRANSIENT) and not taint.key.endswith("/agent-not-ready")
+        )
+        status = template.status.model_copy(update={"images": (), "conditions": ()})
+        return template.model_copy(
+            update={"metadata": meta, "spec": NodeSpec(taints=taints), "status": status}
+        )
+
+
+def _zone_labels(zone: str, nodes: Iterable[Node]) -> dict[str, str]:
+    """Return the region and CSI zone labels that all existing nodes of a zone share."""
+    labels = [node.metadata.labels for node in nodes if node.metadata.labels.get(ZONE) == zone]
+    return {
+        key: value
+        for key, value in (labels[0] if labels else {}).items()
+        if key.endswith(("/zone", "/region")) and all(other.get(key) == value for other in labels)
+    }

@@ -1,0 +1,86 @@
+"""Controller references: finding a pod's workload, and the metadata of objects that controllers create."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from uuid import NAMESPACE_URL, uuid5
+
+from ..kubernetes.controllers import (
+    DaemonSet,
+    Deployment,
+    Job,
+    ReplicaSet,
+    ReplicationController,
+    StatefulSet,
+)
+from ..kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
+from ..kubernetes.pod import Pod, PodTemplateSpec
+from ..snapshot import Snapshot
+
+PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
+
+
+def stable_uid(kind: str, namespace: str, name: str) -> str:
+    """Return a uid that is the same in every run."""
+    return str(uuid5(NAMESPACE_URL, f"kubestow:{kind}/{namespace}/{name}"))
+
+
+def owned_by(owner: KubeObject, name: str, labels: Mapping[str, str], kind: str = "") -> ObjectMeta:
+    """Return the metadata of an object that `owner` controls; given its `kind`, it gets a uid."""
+    reference = OwnerReference(
+        api_version=owner.api_version,
+        kind=owner.kind,
+        name=owner.name,
+        uid=owner.metadata.uid,
+        controller=True,
+    )
+    uid = stable_uid(kind, owner.namespace, name) if kind else ""
+    return ObjectMeta(
+        name=name, namespace=owner.namespace, uid=uid, labels=dict(labels), owner_references=(reference,)
+    )
+
+
+def renamed_pod(pod: Pod, name: str) -> Pod:
+    """Return a pod with another name and uid."""
+    meta = pod.metadata.model_copy(update={"name": name, "uid": stable_uid("Pod", pod.namespace, name)})
+    return pod.model_copy(update={"metadata": meta})
+
+
+def with_spec(pod: Pod, **fields: object) -> Pod:
+    """Return a pod with some fields of its spec replaced."""
+    return pod.model_copy(update={"spec": pod.spec.model_copy(update=fields)})
+
+
+def owner_key(item: KubeObject) -> tuple[str, str]:
+    """Return the kind and key of an object's controller; both are empty if it has none."""
+    owner = item.metadata.controller
+    return ("", "") if owner is None else (owner.kind, f"{item.namespace}/{owner.name}")
+
+
+class Owners:
+    """The workloads of a snapshot."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        workloads: tuple[PodOwner, ...] = (
+            *snapshot.replica_sets,
+            *snapshot.stateful_sets,
+            *snapshot.replication_controllers,
+            *snapshot.jobs,
+            *snapshot.daemon_sets,
+            *snapshot.deployments,
+        )
+        self._by_key = {(item.kind, item.key): item for item in workloads}
+
+    def of(self, item: KubeObject) -> PodOwner | None:
+        """Return an object's controller, if it is in the snapshot."""
+        reference, owner = item.metadata.controller, self._by_key.get(owner_key(item))
+        if reference is None or owner is None:
+            return None
+        same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])
+        return owner if same_group and len({reference.uid, owner.metadata.uid} - {""}) < 2 else None
+
+    def template(self, pod: Pod) -> PodTemplateSpec | None:
+        """Return the current template of a pod's controller, if it is known."""
+        owner = self.of(pod)
+        template = None if owner is None else owner.spec.template
+        return template if template is not None and template.spec.containers else None

@@ -1,0 +1,280 @@
+"""Create pods as their controllers and admission would (docs/lifecycle.md)."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import Any, Final, TypeVar
+
+from ..kubernetes.admission import PriorityClasses, admit
+from ..kubernetes.admission_policies import LimitRange
+from ..kubernetes.defaulting import default_pod
+from ..kubernetes.meta import Condition, KubeObject
+from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
+from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.scheduling import PodGroup
+from ..kubernetes.storage import PersistentVolumeClaim
+from ..snapshot import Snapshot
+from .daemons import is_daemon
+from .injected import with_injected
+from .limit_ranges import range_violations, with_default_resources
+from .new_claims import device_claim, with_volume_claims
+from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec
+from .quotas import Quotas
+from .remade import made_again
+
+_Claimant = TypeVar("_Claimant", Pod, PodGroup)
+_PENDING: Final = PodStatus(phase="Pending")
+_PRIORITY: Final = (
+    "priority",
+    "priority_class_name",
+    "preemption_policy",
+    "allow_disruption_by_priority_greater_than_or_equal",
+)
+
+
+def from_template(
+    owner: KubeObject,
+    template: PodTemplateSpec,
+    name: str,
+    labels: Mapping[str, str] | None = None,
+    annotations: Mapping[str, str] | None = None,
+) -> Pod:
+    """Return the pod that a controller submits, with the API server's defaults but before admission."""
+    meta = owned_by(owner, name, {**template.metadata.labels, **(labels or {})})
+    update = {
+        "annotations": {**template.metadata.annotations, **(annotations or {})},
+        "creation_timestamp": owner.metadata.creation_timestamp,
+    }
+    # Defaults come before the uid: a pod with one counts as stored.
+    return renamed_pod(
+        default_pod(Pod(metadata=meta.model_copy(update=update), spec=template.spec, status=_PENDING)), name
+    )
+
+
+def after_failed_attempt(pod: Pod) -> Pod:
+    """Return a pod that has long been unschedulable, which is what `fallbackCriteria` wait for."""
+    failed = Condition(
+        type="PodScheduled",
+        status="False",
+        reason="Unschedulable",
+        last_transition_time=datetime(1900, 1, 1, tzinfo=UTC),
+    )
+    return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": (failed,)})})
+
+
+class PodFactory:
+    """Creates pods and their claims for one snapshot; `result` returns the snapshot with them."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot = snapshot
+        self.owners = Owners(snapshot)
+        self._priorities = PriorityClasses(snapshot.priority_classes)
+        self._runtimes = {item.name: item for item in snapshot.runtime_classes}
+        self._ranges: dict[str, list[LimitRange]] = defaultdict(list)
+        for item in snapshot.limit_ranges:
+            self._ranges[item.namespace].append(item)
+        self._templates = {item.key: item.spec for item in snapshot.resource_claim_templates}
+        self._group_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
+            "DRAWorkloadResourceClaims"
+        )
+        self._pods = {item.key: item for item in snapshot.pods}
+        self._groups = {item.key: item for item in snapshot.pod_groups}
+        self._devices = {item.key: item for item in snapshot.resource_claims}
+        self._volumes = {item.key: item for item in snapshot.persistent_volume_claims}
+        self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}
+
+    @cached_property
+    def quotas(self) -> Quotas:
+        """Quota usage, including the pods that `create` added."""
+        return Quotas(self._snapshot)
+
+    @cached_property
+    def _siblings(self) -> dict[tuple[str, str], Pod]:
+        """The newest running pod of each workload."""
+        found = {}
+        running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
+        for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
+            if owner := self.owners.of(pod):
+                found[owner_key(pod)] = found[owner_key(owner)] = pod
+        found.pop(("", ""), None)
+        return found
+
+    def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
+        """Apply LimitRange defaults, what webhooks added to a sibling, and the RuntimeClass."""
+        pod = with_default_resources(pod, self._ranges[pod.namespace])
+        sibling = sibling or self._siblings.get(owner_key(pod))
+        if sibling and (template := self.owners.template(sibling)):
+            base = self._snapshot.original_templates.get(owner_key(sibling), template)
+            pod = with_injected(pod, sibling, base.spec)
+            name = pod.spec.priority_class_name
+            known = self._priorities.get(name) if name else None
+            if known is None and name == base.spec.priority_class_name and sibling.spec.priority:
+                pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY})
+        if runtime := self._runtimes.get(pod.spec.runtime_class_name or ""):
+            pod = with_spec(
+                pod,
+                overhead=runtime.overhead.pod_fixed,
+                node_selector=runtime.scheduling.node_selector | pod.spec.node_selector,
+                tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *runtime.scheduling.tolerations))),
+            )
+        return pod
+
+    def admitted(self, pod: Pod, file: str = "") -> Pod:
+        """Return a pod after mutating admission; raise InputError if its priority cannot be known."""
+        return admit(self.mutated(pod), self._priorities, file)
+
+    def replacement(self, old: Pod) -> Pod:
+        """Return the pod that replaces `old`, under the same name and without its generated claims."""
+        pod = made_again(old, self._snapshot.now).model_copy(update={"status": _PENDING})
+        template, spec = self.owners.template(old), old.spec
+        if template is None or is_daemon(old):
+            return self.mutated(pod)
+        # The loader shares equal parts between pods, so most replicas hit this cache.
+        parts = (
+            old.metadata.labels,
+            spec.containers,
+            spec.init_containers,
+            spec.affinity,
+            spec.tolerations,
+            spec.topology_spread_constraints,
+            spec.node_selector,
+            spec.overhead,
+            spec.resources,
+            template,
+        )
+        key = (
+            *(id(part or None) for part in parts),
+            spec.priority,
+            spec.scheduler_name,
+            spec.resource_claims,
+        )
+        if key not in self._replacements:
+            self._replacements[key] = old, self._from_current_template(old, template)
+        fresh = self._replacements[key][1]
+        volumes = {item.name: item for item in (*spec.volumes, *template.spec.volumes)}
+        fresh = with_spec(
+            fresh,
+            volumes=tuple(volumes.values()),
+            scheduling_group=spec.scheduling_group or fresh.spec.scheduling_group,
+            workload_ref=spec.workload_ref or fresh.spec.workload_ref,
+        )
+        meta = pod.metadata.model_copy(update={"labels": fresh.metadata.labels})
+        pod = pod.model_copy(update={"metadata": meta, "spec": fresh.spec})
+        return with_volume_claims(pod, self.owners.of(old))[0] if template.spec.volumes else pod
+
+    def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
+        meta = old.metadata.model_copy(
+            update={"uid": "", "labels": old.metadata.labels | template.metadata.labels}
+        )
+        pod = self.mutated(default_pod(Pod(metadata=meta, spec=template.spec)), old)
+        if (name := pod.spec.priority_class_name) and self._priorities.get(name) is None:
+            pod = with_spec(pod, priority=old.priority)
+        return admit(pod, self._priorities)
+
+    def with_claims(
+        self, pod: Pod, owner: KubeObject | None = None, old: Pod | None = None
+    ) -> list[KubeObject]:
+        """Return a pod and the objects created or updated with it.
+
+        If a ResourceClaimTemplate is not in the input, the claim of the `old` pod stands in for it.
+        """
+        pod, volumes = with_volume_claims(pod, owner)
+        objects: list[KubeObject] = [claim for claim in volumes if claim.key not in self._volumes]
+        entries = pod.spec.resource_claims
+        if (
+            entries
+            and self._group_claims
+            and (reference := pod.spec.scheduling_group)
+            and (group := self._groups.get(f"{pod.namespace}/{reference.pod_group_name}"))
+        ):
+            objects += self._with_devices(group, group.spec.resource_claims, None)
+            entries = tuple(entry for entry in entries if entry not in group.spec.resource_claims)
+        return [*(self._with_devices(pod, entries, old) if entries else (pod,)), *objects]
+
+    def _with_devices(
+        self, owner: _Claimant, entries: Iterable[PodResourceClaim], old: Pod | None
+    ) -> list[KubeObject]:
+        statuses = {item.name: item for item in owner.status.resource_claim_statuses}
+        before = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
+        claims = []
+        for entry in entries:
+            if entry.resource_claim_template_name is None or entry.name in statuses:
+                continue
+            previous = before.get(entry.name)
+            if previous and previous.resource_claim_name is None:  # no claim is needed
+                statuses[entry.name] = previous
+            elif source := self._templates.get(f"{owner.namespace}/{entry.resource_claim_template_name}") or (
+                self._devices.get(f"{owner.namespace}/{previous.resource_claim_name}") if previous else None
+            ):
+                claims.append(device_claim(owner, entry.name, source.spec, source.metadata))
+                statuses[entry.name] = PodResourceClaimStatus(
+                    name=entry.name, resource_claim_name=claims[-1].name
+                )
+        status = owner.status.model_copy(update={"resource_claim_statuses": tuple(statuses.values())})
+        return [owner.model_copy(update={"status": status}), *claims]
+
+    def headroom(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
+        """Return how many times admission accepts some objects, and why it rejects them after that."""
+        for pod in (item for item in objects if isinstance(item, Pod)):
+            if reason := next(range_violations(pod, self._ranges[pod.namespace]), ""):
+                return 0, reason
+            runtime = self._runtimes.get(pod.spec.runtime_class_name or "")
+            if runtime and not runtime.scheduling.node_selector.items() <= pod.spec.node_selector.items():
+                return 0, f"RuntimeClass {runtime.name}: its nodeSelector conflicts with the pod's"
+        return self.quotas.headroom(objects)
+
+    def rejects_replacement(self, old: Pod) -> bool:
+        """Whether admission rejects a pod's replacement even after the pod is gone."""
+        if not (self._snapshot.resource_quotas or self._ranges[old.namespace]):
+            return False
+        self.quotas.charge([old], -1)
+        accepted, _ = self.headroom([self.replacement(old)])
+        self.quotas.charge([old])
+        return not accepted
+
+    def create(self, pod: Pod) -> str:
+        """Admit and store a pod from `from_template`; return why it is rejected, or an empty string."""
+        owner = self.owners.of(pod)
+        objects = self.with_claims(self.admitted(pod, " ".join(owner_key(pod))), owner)
+        accepted, reason = self.headroom(objects)
+        if not accepted:
+            return reason
+        self.quotas.charge(objects)
+        self.store(objects)
+        return ""
+
+    def store(self, objects: Iterable[KubeObject]) -> None:
+        """Add or replace pods, groups and claims without any check."""
+        stores: dict[type, dict[str, Any]] = {
+            Pod: self._pods,
+            PodGroup: self._groups,
+            ResourceClaim: self._devices,
+            PersistentVolumeClaim: self._volumes,
+        }
+        for item in objects:
+            stores[type(item)][item.key] = item
+
+    def result(self) -> Snapshot:
+        """Return the snapshot with everything stored; new objects come last."""
+        return replace(
+            self._snapshot,
+            pods=tuple(self._pods.values()),
+            pod_groups=tuple(self._groups.values()),
+            resource_claims=tuple(self._devices.values()),
+            persistent_volume_claims=tuple(self._volumes.values()),
+            resource_quotas=self.quotas.updated(),
+        )
+
+
+def with_new_pods(snapshot: Snapshot, pods: Iterable[Pod]) -> tuple[Snapshot, list[str]]:
+    """Create pods; return the new snapshot and notes on those that admission rejects."""
+    factory = PodFactory(snapshot)
+    rejected = Counter((*owner_key(pod), reason) for pod in pods if (reason := factory.create(pod)))
+    notes = [
+        f"{kind} {key} cannot create {n} of its pods: {reason}" for (kind, key, reason), n in rejected.items()
+    ]
+    return factory.result(), notes

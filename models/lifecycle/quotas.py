@@ -1,0 +1,160 @@
+"""ResourceQuota admission for pods and their claims.
+
+Source: kubernetes pkg/quota/v1/evaluator/core.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from fractions import Fraction
+from itertools import product
+from typing import Final
+
+from ..kubernetes.admission_policies import ResourceQuota, ScopeRequirement
+from ..kubernetes.annotations import IS_DEFAULT_CLASS
+from ..kubernetes.meta import KubeObject
+from ..kubernetes.pod import Pod
+from ..kubernetes.quantity import format_quantity
+from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.storage import PersistentVolumeClaim
+from ..snapshot import Snapshot
+from .limit_ranges import pod_resources
+
+_COMPUTE: Final = ("cpu", "memory")
+
+
+class Quotas:
+    """Quota usage: `status.used` where the input has it, otherwise counted from the snapshot."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._all = snapshot.resource_quotas
+        self._by_namespace: dict[str, list[ResourceQuota]] = {}
+        self._used = {quota.key: dict.fromkeys(quota.spec.hard, Fraction(0)) for quota in self._all}
+        self._default_class = next(
+            (
+                item.name
+                for item in snapshot.storage_classes
+                if item.metadata.annotations.get(IS_DEFAULT_CLASS) == "true"
+            ),
+            None,
+        )
+        for quota in self._all:
+            self._by_namespace.setdefault(quota.namespace, []).append(quota)
+        if any(quota.spec.hard.keys() - quota.status.used.keys() for quota in self._all):
+            self.charge((*snapshot.pods, *snapshot.persistent_volume_claims, *snapshot.resource_claims))
+        for quota in self._all:
+            self._used[quota.key] |= quota.status.used
+
+    def charge(self, objects: Iterable[KubeObject], sign: int = 1) -> None:
+        """Count objects as created, or as deleted if `sign` is -1."""
+        for item in objects:
+            for quota in self._matching(item):
+                for name, amount in self._usage(item):
+                    if name in quota.spec.hard:
+                        self._used[quota.key][name] += sign * amount
+
+    def headroom(self, objects: Iterable[KubeObject]) -> tuple[int, str]:
+        """Return how many times the objects can be created, and which quota stops the next time."""
+        needed: dict[tuple[str, str, Fraction], Fraction] = defaultdict(Fraction)
+        for item in objects:
+            for quota in self._matching(item):
+                if isinstance(item, Pod) and (missing := quota.spec.hard.keys() & _unstated(item)):
+                    return 0, f"ResourceQuota {quota.key}: every container must specify {min(missing)}"
+                for name, amount in self._usage(item):
+                    if amount and name in quota.spec.hard:
+                        needed[quota.key, name, quota.spec.hard[name]] += amount
+        counts = (
+            (
+                max((hard - self._used[key][name]) // amount, 0),
+                f"ResourceQuota {key}: {name} is limited to {format_quantity(hard)}",
+            )
+            for (key, name, hard), amount in needed.items()
+        )
+        return min(counts, default=(sys.maxsize, ""))
+
+    def updated(self) -> tuple[ResourceQuota, ...]:
+        """Return the quotas with their current usage."""
+        return tuple(
+            quota.model_copy(
+                update={"status": quota.status.model_copy(update={"used": dict(self._used[quota.key])})}
+            )
+            for quota in self._all
+        )
+
+    def _matching(self, item: KubeObject) -> Iterator[ResourceQuota]:
+        for quota in self._by_namespace.get(item.namespace, ()):
+            scopes = [ScopeRequirement(scope_name=name) for name in quota.spec.scopes]
+            scopes += quota.spec.scope_selector.match_expressions
+            if all(isinstance(item, Pod) and _in_scope(item, scope) for scope in scopes):
+                yield quota
+
+    def _usage(self, item: KubeObject) -> Iterator[tuple[str, Fraction | int]]:
+        if isinstance(item, Pod):
+            yield from _pod_usage(item)
+        elif isinstance(item, PersistentVolumeClaim):
+            name = (
+                self._default_class if item.spec.storage_class_name is None else item.spec.storage_class_name
+            )
+            yield "count/persistentvolumeclaims", 1
+            for prefix in ("", f"{name}.storageclass.storage.k8s.io/"):
+                yield f"{prefix}persistentvolumeclaims", 1
+                yield f"{prefix}requests.storage", item.spec.resources.requests.get("storage", 0)
+        elif isinstance(item, ResourceClaim):
+            yield "count/resourceclaims.resource.k8s.io", 1
+            for request in item.spec.devices.requests:
+                worst: Counter[str] = Counter()
+                for option in (request.exactly,) if request.exactly else request.first_available:
+                    devices = 32 if option.allocation_mode == "All" else option.count  # a claim's maximum
+                    worst |= Counter(
+                        {f"{option.device_class_name}.deviceclass.resource.k8s.io/devices": devices}
+                    )
+                yield from worst.items()
+
+
+def _pod_usage(pod: Pod) -> Iterator[tuple[str, Fraction | int]]:
+    yield "count/pods", 1
+    if pod.is_terminal:
+        return
+    yield "pods", 1
+    total, overhead = pod_resources(pod), pod.spec.overhead
+    for name, amount in (*total.requests.items(), *overhead.items()):
+        yield f"requests.{name}", amount
+        if "/" not in name:
+            yield name, amount
+    for name in total.limits.keys() & {*_COMPUTE, "ephemeral-storage"}:
+        yield f"limits.{name}", total.limits[name] + overhead.get(name, 0)
+
+
+def _unstated(pod: Pod) -> Iterator[str]:
+    """Yield the quota keys for CPU and memory that some container leaves out."""
+    containers = () if pod.spec.resources else (*pod.spec.containers, *pod.spec.init_containers)
+    for container, name in product(containers, _COMPUTE):
+        if name not in container.resources.requests:
+            yield from (name, f"requests.{name}")
+        if name not in container.resources.limits:
+            yield f"limits.{name}"
+
+
+def _in_scope(pod: Pod, scope: ScopeRequirement) -> bool:
+    spec, negated = pod.spec, scope.scope_name.startswith("Not")
+    match scope.scope_name.removeprefix("Not"):
+        case "Terminating":
+            return (spec.active_deadline_seconds is not None) != negated
+        case "BestEffort":
+            total = pod_resources(pod)
+            return any(total.requests.get(name) or total.limits.get(name) for name in _COMPUTE) == negated
+        case "PriorityClass":
+            found = (
+                spec.priority_class_name in scope.values if scope.values else bool(spec.priority_class_name)
+            )
+            return found == (scope.operator in ("In", "Exists"))
+        case "CrossNamespacePodAffinity" if spec.affinity:
+            return any(
+                term.namespaces or term.namespace_selector is not None
+                for rules in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity)
+                if rules
+                for term in (*rules.required, *(item.pod_affinity_term for item in rules.preferred))
+            )
+    return False

@@ -1,0 +1,80 @@
+"""The pods that a new node starts with: static pods and DaemonSet pods."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ..models.kubernetes.controllers import DaemonSet, DaemonSetSpec
+from ..models.kubernetes.meta import ObjectMeta
+from ..models.kubernetes.pod import Pod, PodStatus, PodTemplateSpec
+from ..models.kubernetes.requests import in_units, pod_requests
+from ..models.lifecycle.daemons import is_daemon, is_mirror, pinned_to
+from ..models.lifecycle.owners import owned_by, owner_key, with_spec
+from ..models.lifecycle.pod_factory import PodFactory
+from .daemons import daemons_on
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ..models.kubernetes.node import Node
+    from ..models.snapshot import Snapshot
+
+
+class NodePods:
+    """Creates the pods of new nodes; `before` is the cluster in which their peers ran."""
+
+    def __init__(self, before: Snapshot, after: Snapshot) -> None:
+        self._after = after
+        self._factory = PodFactory(replace(after, pods=before.pods))
+        self._shared: dict[tuple[str, ...], list[Pod]] = {}
+        # Pods without a template in the input, by what they are an instance of, then by node.
+        self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
+        known = {item.key for item in after.daemon_sets}
+        for pod in before.pods:
+            if not (node := pod.spec.node_name) or pod.is_terminal:
+                continue
+            if is_mirror(pod):
+                self._untemplated["Node", pod.key.removesuffix(f"-{node}")][node] = pod
+            elif is_daemon(pod) and owner_key(pod)[1] not in known:
+                self._untemplated[owner_key(pod)][node] = pod
+
+    def static(self, node: Node, peers: tuple[str, ...]) -> Iterator[Pod]:
+        """Yield a copy of each static pod that all peers run."""
+        for pod in filter(is_mirror, self._on_all(peers)):
+            name = f"{pod.name.removesuffix(f'-{pod.spec.node_name}')}-{node.name}"
+            meta = owned_by(node, name, pod.metadata.labels, "Pod").model_copy(
+                update={"namespace": pod.namespace}
+            )
+            yield pinned_to(with_spec(Pod(metadata=meta, spec=pod.spec), node_name=None), node.name)
+
+    def of(self, node: Node, peers: tuple[str, ...]) -> Iterator[Pod]:
+        """Yield a node's pods, bound by priority while they fit; the others are pending."""
+        sets = (*self._after.daemon_sets, *map(_daemon_set, filter(is_daemon, self._on_all(peers))))
+        daemons = map(self._factory.admitted, daemons_on(node, sets, self._after.feature_gates))
+        free = Counter(in_units(node.status.allocatable))
+        for pod in (*self.static(node, peers), *sorted(daemons, key=lambda pod: -pod.priority)):
+            requests = {**pod_requests(pod), "pods": 1}
+            if all(amount <= free[name] for name, amount in requests.items()):
+                free.subtract(requests)
+                pod = with_spec(pod, node_name=node.name).model_copy(
+                    update={"status": PodStatus(phase="Running")}
+                )
+            yield pod
+
+    def _on_all(self, peers: tuple[str, ...]) -> list[Pod]:
+        if peers not in self._shared:
+            self._shared[peers] = [
+                pods[peers[0]]
+                for pods in self._untemplated.values()
+                if peers and all(n in pods for n in peers)
+            ]
+        return self._shared[peers]
+
+
+def _daemon_set(pod: Pod) -> DaemonSet:
+    """Reconstruct a DaemonSet from one of its pods."""
+    template = PodTemplateSpec(metadata=pod.metadata, spec=with_spec(pod, node_name=None, affinity=None).spec)
+    meta = ObjectMeta(name=owner_key(pod)[1].partition("/")[2], namespace=pod.namespace)
+    return DaemonSet(metadata=meta, spec=DaemonSetSpec(template=template))
