@@ -13,6 +13,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.rebalance": "planners.disruption.rebalance",
     "solver.provision": "planners.capacity.provision",
     "solver.consolidate": "planners.capacity.consolidate",
+    "planners.capacity.consolidate.owned": "planners.capacity.provision.owned",
     "solver.fit": "planners.capacity.fit",
     "solver.fit_gangs": "planners.capacity.fit_gangs",
     "solver.why": "planners.diagnosis.why",

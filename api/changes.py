@@ -225,6 +225,7 @@ def provision(
     node_groups: Sequence[str] | Catalogue,
     *,
     max_price: float | str | None = None,
+    group_label: str = "",
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[Provision]:
@@ -236,19 +237,30 @@ def provision(
         Files of node groups, or names of bundled ones.
     max_price : float, optional
         Place the most important pods within this price.
+    group_label : str
+        The label with the name of a node's group; the templates' labels by default.
     """
     from ..instances.what_if.apply import changed_by
     from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
 
     catalogue, begin = _catalogue(node_groups), observer(progress).announce
+    text("group_label", group_label)
     try:
         limit = None if max_price is None else in_millionths(max_price, MOST_OF_ALL)
     except ValueError as error:
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
     found = cheapest(
-        cluster.snapshot, catalogue, changed_by, limit, options, progress, begin=begin, **hooks(progress)
+        cluster.snapshot,
+        catalogue,
+        changed_by,
+        limit,
+        options,
+        progress,
+        begin=begin,
+        group_label=group_label,
+        **hooks(progress),
     )
     return Advice(noted(found, cluster.notes))
 

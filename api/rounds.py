@@ -216,7 +216,7 @@ def fit(
     Parameters
     ----------
     pod : PodBuilder, str or Path
-        What is copied: a pod under construction, a pod of the instance by its name, or a file (a Path).
+        What is copied: a builder, a pod or workload (`deploy/web`) of the instance, or a file (a Path).
     most : int, optional
         Stop at so many.
     evict : bool
@@ -227,6 +227,7 @@ def fit(
     from ..instances.template import load_template, template_of
     from ..models.inputs.template import Template
     from ..models.kubernetes.admission import PriorityClasses
+    from ..models.lifecycle.pod_factory import PodFactory
     from ..planners.capacity.fit import FitOptions
     from ..planners.capacity.fit import fit as fit_copies
 
@@ -239,7 +240,9 @@ def fit(
     elif isinstance(pod, str):
         copied = template_of(snapshot, pod)
     elif isinstance(pod, PodBuilder):
-        copied = Template(pod=stored(pod.build(), PriorityClasses(snapshot.priority_classes)))
+        copied = Template(
+            PodFactory(snapshot).mutated(stored(pod.build(), PriorityClasses(snapshot.priority_classes)))
+        )
     else:
         raise KubestowError(f"{pod!r} is no pod: a builder, the name of a pod, or a Path is one")
     wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)

@@ -31,7 +31,7 @@ Examples:
     "template",
     metavar="FILE|POD",
     required=True,
-    help="What is copied: a Pod in a file, with its PodGroup if it is of a gang; or a pod of the INSTANCE.",
+    help="A Pod or workload in a file (a gang with its PodGroup), or in the INSTANCE: web-0, deploy/web.",
 )
 @click.option(
     "--count", type=click.IntRange(min=1), metavar="N", help="Stop at N copies.  [default: as many as fit]"

@@ -26,7 +26,7 @@ move_options = options(
     click.option(
         "--ignore-annotations",
         is_flag=True,
-        help="Move pods annotated not to be disrupted (safe-to-evict, do-not-disrupt).",
+        help="Ignore safe-to-evict: false, do-not-disrupt and scale-down-disabled on pods and nodes.",
     ),
     click.option(
         "--never-move",

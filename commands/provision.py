@@ -56,7 +56,7 @@ Examples:
     "--group-label",
     metavar="KEY",
     default="",
-    help="The label with the name of a node's group; with --consolidate.  [default: the templates' labels]",
+    help="The label with the name of a node's group.  [default: the templates' labels]",
 )
 @move_options
 @printing("wide", "name", "json", "yaml", names="the nodes that are bought")
@@ -87,7 +87,7 @@ def provision(
         check_second_output("--write-changes", write_changes, printing.output)
     if max_price is not None:
         _check_price(max_price)
-    moves = _moves(choices, group_label, consolidate=consolidate)
+    moves = _moves(choices, consolidate=consolidate)
     if consolidate and max_price is not None:
         raise click.UsageError("--max-price does not go with --consolidate")
     catalogue = load_catalogue(node_groups)
@@ -97,7 +97,9 @@ def provision(
             result = changes.consolidate(cluster, catalogue, group_label=group_label, moves=moves, **search)
             bought = result.answer.optimal.bought
         else:
-            result = changes.provision(cluster, catalogue, max_price=max_price, **search)
+            result = changes.provision(
+                cluster, catalogue, max_price=max_price, group_label=group_label, **search
+            )
             bought = result.answer.purchase.bought
     if write_changes is not None:
         save_changes(write_changes, result.answer.changes, "nothing is bought")
@@ -106,13 +108,13 @@ def provision(
         leave(INTERRUPTED, f"interrupted; this was the best {'answer' if consolidate else 'purchase'} so far")
 
 
-def _moves(choices: dict[str, Any], group_label: str, *, consolidate: bool) -> MoveOptions:
+def _moves(choices: dict[str, Any], *, consolidate: bool) -> MoveOptions:
     """Read who may move; that is asked with --consolidate only."""
     from ..models.moves import MoveOptions
 
     moves = moves_of(choices)
-    if not consolidate and (group_label or moves != MoveOptions()):
-        raise click.UsageError("--group-label and the options of moves go with --consolidate only")
+    if not consolidate and moves != MoveOptions():
+        raise click.UsageError("the options of moves go with --consolidate only")
     return moves
 
 

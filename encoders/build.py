@@ -49,7 +49,7 @@ def build_problem(
     state = State.initial(cluster)
     all_budgets = tuple(budgets(cluster))
     devices = device_problem(cluster, state)
-    alike = _apart(cluster, _alike(cluster, devices))
+    alike = _apart(cluster, _alike(cluster, devices), mobility)
     groups: dict[Hashable, list[int]] = {}
     for i in cluster.pending:
         groups.setdefault(alike(i), []).append(i)
@@ -80,11 +80,14 @@ def build_problem(
     return replace(problem, classes=tuple(classes))
 
 
-def _apart(cluster: Cluster, alike: Callable[[int], Hashable]) -> Callable[[int], Hashable]:
+def _apart(
+    cluster: Cluster, alike: Callable[[int], Hashable], mobility: Mobility | None
+) -> Callable[[int], Hashable]:
     """Keep pods that the round is asked about, and those that are kept, out of the classes of others."""
-    if not (cluster.asked or cluster.kept):
+    distinct = {} if mobility is None else mobility.distinctions
+    if not (cluster.asked or cluster.kept or distinct):
         return alike
-    return lambda i: (i in cluster.asked, i in cluster.kept, alike(i))
+    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), alike(i))
 
 
 def _alike(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
@@ -190,7 +193,7 @@ def _moving_classes(
     for i, successor in mobility.successors.items():
         info = cluster.pods[i]
         node, drawn = int(state.node_of[i]), mobility.charges[i]
-        key = (node, None, alike(successor), info.usage, claims.get(i, ()), drawn)
+        key = (node, None, alike(successor), info.unit, info.usage, claims.get(i, ()), drawn)
         grouped.setdefault(key, []).append(i)
     return tuple(
         _victim_class(cluster, index, key, pods) for index, (key, pods) in enumerate(grouped.items())

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Hashable, Mapping
 
+    from ..framework.moves.allowances import RetryLimit
+    from ..framework.moves.rules import MoveRules
     from ..framework.vocabulary.arrays import Bools, Ints
     from ..models.results.rebalance import MoveGoal
 
@@ -21,10 +24,11 @@ class Mobility:
     goal : MoveGoal
     successors : mapping
         Running pod that may move -> the pending pod that its controller makes in its place.
+    rules : MoveRules
     charges : mapping
-        Running pod that may move -> the budgets (places in `allowed`) of which it takes one while it is away.
-    allowed : tuple of int
-        How many pods each budget lets be away at a time.
+        Running pod that may move -> the budgets that cover it, by index.
+    floors : tuple
+        Sets of nodes, each with the most that may become free.
     kept : bool[N]
         Nodes that a pod keeps which can neither move nor goes with its node.
     prices : int64[N] or None
@@ -40,12 +44,29 @@ class Mobility:
     goal: MoveGoal
     successors: Mapping[int, int]
     charges: Mapping[int, tuple[int, ...]]
-    allowed: tuple[int, ...]
+    rules: MoveRules
     kept: Bools
     prices: Ints | None = None
     most: int | None = None
     memory: bool = False
     waiting: bool = False
+    floors: tuple[tuple[tuple[int, ...], int], ...] = ()
+
+    @cached_property
+    def retry_limits(self) -> list[RetryLimit]:
+        """The Jobs that do not survive the eviction of all their pods."""
+        return [limit for limit in self.rules.allowances.jobs.values() if limit.retries < len(limit.pods)]
+
+    @cached_property
+    def distinctions(self) -> dict[int, Hashable]:
+        """What the move rules tell apart in pending pods that look the same to the filters."""
+        rules = self.rules
+        jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
+        unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy
+        found: dict[int, Hashable] = {
+            self.successors[i]: i if i in unique else jobs[i] for i in {*jobs, *unique}
+        }
+        return found | {i: i for i in rules.nominees}
 
     @property
     def limit(self) -> int:
@@ -56,3 +77,7 @@ class Mobility:
     def admits(self) -> bool:
         """Whether pods that wait are part of the round."""
         return self.waiting or self.goal == "admit"
+
+    def at_floor(self, node: int, in_use: Bools) -> bool:
+        """Whether freeing a node would take its group below the minimum."""
+        return any(node in nodes and (~in_use[list(nodes)]).sum() >= most for nodes, most in self.floors)

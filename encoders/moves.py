@@ -28,6 +28,7 @@ from ..framework.vocabulary import names
 from ..models import tiers
 from .family import Family, Tie
 from .linear import LOWEST, add_row
+from .move_rules import add_floors, encode_move_rules
 from .preferences import PREFERENCES
 from .terms import Terms
 
@@ -66,6 +67,7 @@ def encode(ctx: Context) -> None:
     gone = ctx.evicted(problem.victims)
     if mobility.most is not None:
         ctx.at_most(gone, mobility.most, name="limit[moves]")
+    encode_move_rules(ctx, mobility)
     _gain(ctx, mobility, leavers)
     ctx.goal(tiers.MOVES, "min", gone, most=mobility.most)
     if mobility.memory:
@@ -126,6 +128,9 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
         free.add(literal, 1)
         if mobility.prices is not None:
             paid.add(literal, 1, -int(mobility.prices[node]))
+    add_floors(
+        ctx.model, mobility, dict(zip(np.flatnonzero(~mobility.kept).tolist(), free.variables, strict=True))
+    )
     if mobility.prices is not None:
         paid.constant = int(mobility.prices.sum())
         ctx.goal(tiers.PRICE, "min", paid)
@@ -170,6 +175,9 @@ def ties(problem: Problem) -> Iterator[Tie]:
         return
     for index, victims in leavers_of(problem).items():
         yield Tie([problem.classes[index]], victims)
+    victim_of = {pod: v for v in problem.victims for pod in v.pods}
+    for pods in (*problem.mobility.rules.sharers, *(limit.pods for limit in problem.mobility.retry_limits)):
+        yield Tie((), [victim_of[i] for i in pods])
     if problem.mobility.most is not None:
         yield Tie((), problem.victims)
 

@@ -4,8 +4,10 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.results.consolidation import Consolidation, ConsolidationPlan
+from .assumptions import assumptions_section
 from .layout import section
 from .provision import money, proof_of, value_of
+from .rebalance import protected_section
 from .words import count
 
 
@@ -23,6 +25,8 @@ def consolidation_report(found: Consolidation) -> RenderableType:
         *_bindings(plan),
         *section("Pods that still wait", ("pod",), [(pod,) for pod in found.waiting], (), "pods"),
         *_unmovable(found),
+        *protected_section(found.protected),
+        *assumptions_section(found.assumptions),
     )
 
 

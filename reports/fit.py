@@ -4,6 +4,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.results.fit import Fit, Fitting
+from .assumptions import assumptions_section
 from .layout import section
 from .plan import limited
 from .words import count
@@ -27,6 +28,7 @@ def fit_report(found: Fit) -> RenderableType:
         *_nodes(found),
         *_evictions(best),
         *_next(found),
+        *assumptions_section(found.assumptions),
     )
 
 

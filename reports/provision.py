@@ -4,8 +4,9 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
+from .assumptions import assumptions_section
 from .layout import section
-from .words import count
+from .words import count, listed
 
 
 def provision_report(found: Provision) -> RenderableType:
@@ -19,6 +20,8 @@ def provision_report(found: Provision) -> RenderableType:
         *_tiers(found),
         *_heuristics(found),
         *_waiting(found),
+        *_refusals(found),
+        *assumptions_section(found.assumptions),
     )
 
 
@@ -105,6 +108,11 @@ def _waiting(found: Provision) -> list[RenderableType]:
     reasons = {item.pod: item.message for item in found.plan.unschedulable}
     rows = [(pod, reasons.get(pod, "")) for pod in found.waiting]
     return section("Pods that still wait", ("pod", "kube-scheduler's message"), rows, (), "pods")
+
+
+def _refusals(found: Provision) -> list[RenderableType]:
+    rows = [(listed(item.pods, 2), listed(item.offers, 3), item.reason) for item in found.refusals]
+    return section("Why no offer helps them", ("pods", "offers", "reason"), rows, (), "reasons")
 
 
 def value_of(tier: PurchaseTier, value: float) -> str:

@@ -1,6 +1,7 @@
 """Moves: what they gain beside the rule that users have, the front, who moves where, and who may not."""
 
 from collections import Counter
+from collections.abc import Iterable
 from decimal import Decimal
 from typing import Final
 
@@ -9,7 +10,8 @@ from rich.text import Text
 
 from ..models import tiers
 from ..models.plan import Tier
-from ..models.results.rebalance import FrontPoint, Rebalance, Rebalancing
+from ..models.results.rebalance import FrontPoint, Protected, Rebalance, Rebalancing
+from .assumptions import assumptions_section
 from .layout import section
 from .section import Kind
 from .view import EVERYTHING, View
@@ -29,6 +31,15 @@ def rebalance_report(found: Rebalance, view: View = EVERYTHING) -> RenderableTyp
         *_bindings(found.optimal, view),
         *_freed(found, view),
         *_unmovable(found, view),
+        *protected_section(found.protected),
+        *assumptions_section(found.assumptions),
+    )
+
+
+def protected_section(nodes: Iterable[Protected]) -> list[RenderableType]:
+    """Return the table of protected nodes."""
+    return section(
+        "Protected nodes", ("node", "why it stays"), [(n.node, n.reason) for n in nodes], (), "nodes"
     )
 
 

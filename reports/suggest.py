@@ -32,6 +32,8 @@ def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableTy
     kind, _, key = answer.subject.partition(" ")
     name = key if kind == "Pod" else f"group {key}"
     alike = f" and {count(len(answer.alike), 'pod')} like it" if answer.alike else ""
+    if answer.alike and answer.answer in ("suggestions", "placed"):  # the answer holds for this pod only
+        alike = f", one of {len(answer.alike) + 1} similar pending pods,"
     title = Text.assemble(
         (f"{document.instance}: {name}{alike}", "bold"),
         (f" {_verdict(answer)}", _STYLES.get(answer.answer, "red")),
@@ -74,6 +76,8 @@ def _table(answer: Suggestions) -> list[RenderableType]:
 def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
     nodes = sorted(set(suggestion.placed.values()))
     parts = [f"goes to {listed(nodes, 3)}"]
+    if suggestion.also_placed:
+        parts.append(f"{count(len(suggestion.also_placed), 'similar pod')} would run too")
     if suggestion.evicted:
         parts.append(f"{listed(suggestion.evicted, 3)} would be evicted")
     if suggestion.left_out:

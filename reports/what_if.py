@@ -9,6 +9,7 @@ from rich.text import Text
 
 from ..models.plan import Plan
 from ..models.results.what_if import Fate, Round, TierValue, WhatIf, WhatIfPod, WhatIfScenario, WhatIfTier
+from .assumptions import assumptions_section
 from .layout import section
 from .plan import first_gap
 from .section import Kind
@@ -38,6 +39,7 @@ def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     parts += _rounds(answer)
     for scenario in answer.scenarios:
         parts += _scenario(scenario, view)
+        parts += assumptions_section(scenario.assumptions)
     return Group(*parts)
 
 

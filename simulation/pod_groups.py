@@ -25,8 +25,8 @@ from ..models.kubernetes.scheduling import (
     Workload,
     WorkloadTemplateReference,
 )
+from ..models.lifecycle.owners import owned_by
 from .agenda import LATE
-from .offspring import owned_by
 from .world import World
 
 

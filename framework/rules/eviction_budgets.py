@@ -9,13 +9,17 @@ Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ...models.lifecycle.eviction import needs_disruption
+from ...models.kubernetes.budgets import is_healthy
+from ...models.lifecycle.eviction import disruptions_allowed, needs_disruption
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
     from ...models.kubernetes.policy import PodDisruptionBudget
     from ..index.cluster import Cluster
 
@@ -47,10 +51,18 @@ class EvictionBudget:
             info.namespace == self.source.namespace and selector is not None and selector.matches(info.labels)
         )
 
-    def charges(self, cluster: Cluster, i: int) -> bool:
+    def is_healthy(self, cluster: Cluster, i: int) -> bool:
+        """Whether the budget's status counts pod i as healthy."""
+        return is_healthy(cluster.pods[i].pod, self.source.status.disrupted_pods, cluster.snapshot.now)
+
+    def refuses(self, cluster: Cluster, i: int, gained: int = 0) -> bool:
+        """Whether the budget refuses to evict pod i, once it has `gained` more healthy pods."""
+        return not disruptions_allowed(self.source, gained) and self.charges(cluster, i, gained)
+
+    def charges(self, cluster: Cluster, i: int, gained: int = 0) -> bool:
         """Whether evicting pod i, which the budget covers, takes one of it."""
         pod = cluster.pods[i].pod  # one without a node is a replacement, which is healthy once it is bound
-        return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now)
+        return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now, gained)
 
 
 def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
@@ -78,3 +90,20 @@ def covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
 def charged(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets of which the eviction of pod i takes one."""
     return tuple(budget for budget in covering(cluster, i) if budget.charges(cluster, i))
+
+
+def possible_gains(cluster: Cluster, pods: Iterable[int]) -> Counter[int]:
+    """Return how many healthy pods each budget (by index) can gain if these pods are replaced."""
+    unhealthy = [(b, i) for i in pods for b in covering(cluster, i) if not b.is_healthy(cluster, i)]
+    gains: Counter[int] = Counter()
+    while (
+        more := Counter(b.index for b, i in unhealthy if not b.refuses(cluster, i, gains[b.index]))
+    ) != gains:
+        gains = more
+    return gains
+
+
+def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, EvictionBudget]:
+    """Return those of the pods that a budget refuses, in whatever order they are replaced."""
+    gains = possible_gains(cluster, pods)
+    return {i: b for i in pods for b in covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}

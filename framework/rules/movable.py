@@ -13,12 +13,18 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal
 
 from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from ...models.kubernetes.controllers import Job
 from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.lifecycle.eviction import ignores_budgets
+from ...models.lifecycle.jobs import failing_jobs, retries_left
+from ...models.lifecycle.pod_factory import PodFactory
 from .eviction_budgets import covering
-from .eviction_units import unit_group
+from .eviction_units import units
+from .protection import do_not_disrupt, local_data
+from .shared_volumes import merged_sets, volume_sharers
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Container, Iterable, Mapping
 
     from ...models.moves import MoveOptions
     from ..index.cluster import Cluster
@@ -36,6 +42,10 @@ Stays = Literal[
     "host-path",
     "evicted-whole",
     "several-budgets",
+    "names-node",
+    "fails-job",
+    "not-admitted",
+    "shared-volume",
 ]
 """Why a running pod may not move."""
 
@@ -50,11 +60,15 @@ WORDS: Final[Mapping[Stays, str]] = {
     "other-scheduler": "another scheduler places its copies",
     "never-move": "it is never to move",
     "safe-to-evict": f'it is annotated {SAFE_TO_EVICT}: "false"',
-    "do-not-disrupt": f'it is annotated {DO_NOT_DISRUPT}: "true"',
+    "do-not-disrupt": f"it is annotated {DO_NOT_DISRUPT}",
     "empty-dir": "it would lose the data of its emptyDir",
     "host-path": "it would leave the data of its hostPath behind",
     "evicted-whole": "its pod group is evicted whole or not at all",
     "several-budgets": "several budgets cover it, and the eviction API refuses such pods",
+    "names-node": "its controller's template sets nodeName",
+    "fails-job": "the evictions would fail its Job (backoffLimit or podFailurePolicy)",
+    "not-admitted": "a LimitRange or ResourceQuota would reject its replacement",
+    "shared-volume": "it shares a ReadWriteOnce volume with a pod that stays",
 }
 """Each reason, said of the pod."""
 
@@ -79,20 +93,60 @@ class Movable:
         return {i: reason for i, reason in self.reasons.items() if reason not in WITH_NODE}
 
 
-def movable(cluster: Cluster, options: MoveOptions) -> Movable:
-    """Sort the running pods of a cluster into those that may move and those that may not."""
+def movable(
+    cluster: Cluster,
+    options: MoveOptions,
+    among: Container[int] | None = None,
+    *,
+    all_move: bool = False,
+    whole_groups: bool = False,
+) -> Movable:
+    """Sort the running pods of a cluster into those that may move and those that may not.
+
+    Parameters
+    ----------
+    among : container of int, optional
+        The pods that the caller considers moving; all by default.
+    all_move : bool
+        Whether all of them are evicted, so that their Jobs must survive that.
+    whole_groups : bool
+        Whether the caller can move a group with disruptionMode `all` as one.
+    """
     reasons = {i: why_not(cluster, i, options) for i in cluster.bound}
+    moving = {i for i, reason in reasons.items() if reason is None and (among is None or i in among)}
+
+    def keep(pods: Iterable[int], reason: Stays) -> None:
+        for i in moving.intersection(pods):
+            reasons[i] = reason
+            moving.remove(i)
+
+    if all_move:
+        failing = failing_jobs(_factory(cluster).owners, (cluster.pods[i].pod for i in moving))
+        keep((cluster.pod_index[key] for key in failing), "fails-job")
+    sharers, wholes = volume_sharers(cluster), [group.unit for group in units(cluster)]
+    in_whole = {i for pods in wholes for i in pods}
+    keep((i for i in in_whole if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
+    for pods in merged_sets((*sharers, *wholes)):
+        if not moving.issuperset(pods):
+            keep(in_whole.intersection(pods), "evicted-whole")
+            keep(pods, "shared-volume")
     return Movable(
         tuple(i for i, reason in reasons.items() if reason is None),
         {i: reason for i, reason in reasons.items() if reason is not None},
     )
 
 
+def _factory(cluster: Cluster) -> PodFactory:
+    return cluster.memo("pod factory", lambda: PodFactory(cluster.snapshot))
+
+
 def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
-    """Return why running pod i may not move, the first reason that holds; None where it may."""
+    """Return why running pod i may not move, whatever other pods do; None if it may."""
     info = cluster.pods[i]
     pod, annotations = info.pod, info.pod.metadata.annotations
-    volumes = pod.spec.volumes
+    volumes, factory = local_data(pod), _factory(cluster)
+    template, owner = factory.owners.template(pod), factory.owners.of(pod)
+    schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     heeded = not options.ignore_annotations
     selected = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[Stays, bool], ...] = (
@@ -100,15 +154,18 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
         ("mirror", is_mirror(pod)),
         ("terminating", info.terminating),
         ("no-controller", pod.metadata.controller is None),
-        ("other-scheduler", info.scheduler not in cluster.profiles),
+        ("other-scheduler", not schedulers <= cluster.profiles.keys()),
         ("never-move", selected),
         ("safe-to-evict", heeded and annotations.get(SAFE_TO_EVICT) == "false"),
-        ("do-not-disrupt", heeded and annotations.get(DO_NOT_DISRUPT) == "true"),
+        ("do-not-disrupt", heeded and do_not_disrupt(pod, cluster.snapshot.now)),
         ("empty-dir", not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes)),
         ("host-path", not options.ignore_host_path and any(v.host_path is not None for v in volumes)),
-        ("evicted-whole", unit_group(cluster, i) is not None),
+        ("names-node", bool(template and template.spec.node_name)),
+        ("fails-job", isinstance(owner, Job) and retries_left(owner, pod) == 0),
     )
     for reason, holds in rules:
         if holds:
             return reason
-    return "several-budgets" if len(covering(cluster, i)) > 1 else None
+    if len(covering(cluster, i)) > 1 and not ignores_budgets(pod):
+        return "several-budgets"
+    return "not-admitted" if factory.rejects_replacement(pod) else None

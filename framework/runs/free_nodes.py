@@ -25,6 +25,7 @@ from ...models.moves import MoveOptions
 from ..build import build_cluster
 from ..rules.budgets import budgets_of
 from ..rules.movable import movable
+from ..rules.protection import protected_nodes
 from ..state.moves import Bind, Leave, Mark, Move
 from ..state.state import State
 from .packing import pack
@@ -116,6 +117,9 @@ class _Movable:
                     self._standing[:, info.initial_node] += _taken(cluster, [i])
             else:
                 self.on.setdefault(info.initial_node, []).append(i)
+        self.kept[[cluster.node_index[name] for name in protected_nodes(cluster.snapshot, MoveOptions())]] = (
+            True
+        )
         occupied = self.kept.copy()
         occupied[list(self.on)] = True
         self.free: Bools = ~occupied

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
 from fractions import Fraction
 from typing import Final
 
 from ..kubernetes.annotations import VPA_UPDATES
-from ..kubernetes.pod import Pod, PodSpec
+from ..kubernetes.pod import Container, Pod, PodSpec
 from .daemons import is_daemon
 from .owners import with_spec
 

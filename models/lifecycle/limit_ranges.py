@@ -5,11 +5,11 @@ Sources: kubernetes plugin/pkg/admission/limitranger, pkg/apis/core/v1/defaults.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 
 from ..kubernetes.admission_policies import LimitRange, LimitRangeItem
-from ..kubernetes.pod import Pod, ResourceRequirements
+from ..kubernetes.pod import Container, Pod, ResourceRequirements
 from ..kubernetes.quantity import format_quantity
 from ..kubernetes.requests import aggregate_containers
 from .owners import with_spec

@@ -200,7 +200,7 @@ class PodFactory:
     ) -> list[KubeObject]:
         statuses = {item.name: item for item in owner.status.resource_claim_statuses}
         before = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
-        claims = []
+        claims: list[ResourceClaim] = []
         for entry in entries:
             if entry.resource_claim_template_name is None or entry.name in statuses:
                 continue

@@ -8,7 +8,7 @@ from ..moves import Move, MoveStep
 from ..plan import Binding
 from ..plan_model import DocumentModel, PlanModel
 from .provision import BoughtNodes, PurchaseTier
-from .rebalance import Unmovable
+from .rebalance import Protected, Unmovable
 
 
 class ReturnedNode(PlanModel):
@@ -53,6 +53,8 @@ class Consolidation(DocumentModel):
     heuristic: ConsolidationPlan
     waiting: tuple[str, ...]
     unmovable: tuple[Unmovable, ...]
+    protected: tuple[Protected, ...] = ()
     changes: dict[str, Any] | None
+    assumptions: tuple[str, ...] = ()
     interrupted: bool = False
     seconds: float

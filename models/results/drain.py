@@ -181,4 +181,5 @@ class Drain(DocumentModel):
     once_open: Verdict | None
     uncordoned: tuple[str, ...]
     in_name_order: InNameOrder
+    assumptions: tuple[str, ...] = ()
     stats: DrainStats

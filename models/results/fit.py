@@ -50,4 +50,5 @@ class Fit(DocumentModel):
     optimal: Fitting
     greedy: Fitting
     limits: Limits | None
+    assumptions: tuple[str, ...] = ()
     stats: Stats

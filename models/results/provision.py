@@ -48,6 +48,14 @@ class Heuristic(PlanModel):
     purchase: Purchase
 
 
+class OfferRefusal(PlanModel):
+    """Why one more node of some offers does not help some pending pods."""
+
+    pods: tuple[str, ...]
+    offers: tuple[str, ...]
+    reason: str
+
+
 class Provision(DocumentModel):
     """Which nodes to buy.
 
@@ -64,8 +72,10 @@ class Provision(DocumentModel):
     heuristics: tuple[Heuristic, ...]
     saved: float | None
     waiting: tuple[str, ...]
+    refusals: tuple[OfferRefusal, ...] = ()
     daemons: tuple[str, ...]
     changes: dict[str, Any] | None
     plan: Plan
+    assumptions: tuple[str, ...] = ()
     interrupted: bool = False
     seconds: float

@@ -22,6 +22,13 @@ class Unmovable(PlanModel):
     reason: str
 
 
+class Protected(PlanModel):
+    """A node that is never freed or removed, and why."""
+
+    node: str
+    reason: str
+
+
 class Rebalancing(PlanModel):
     """Moves in an order in which every step passes.
 
@@ -69,8 +76,10 @@ class Rebalance(DocumentModel):
     price_unit: str | None
     movable: int
     unmovable: tuple[Unmovable, ...]
+    protected: tuple[Protected, ...] = ()
     optimal: Rebalancing
     rule: str
     heuristic: Rebalancing
     front: tuple[FrontPoint, ...] | None
+    assumptions: tuple[str, ...] = ()
     stats: Stats

@@ -27,7 +27,7 @@ class Suggestion(PlanModel):
     of those that are cheaper in some kind of step than every suggestion before. `proven` says that `placed`
     is read off a plan that is proven to be a best one of the changed round. `left_out` and `evicted` are
     those that the best plan before places, or leaves where they run. `changes` is a file of `kubestow
-    what-if`, `kubectl` are lines for a shell.
+    what-if`, `kubectl` are lines for a shell. `also_placed` are the similar pods that the plan places too.
     """
 
     cost: int
@@ -35,6 +35,7 @@ class Suggestion(PlanModel):
     proven: bool
     steps: tuple[SuggestedStep, ...]
     placed: dict[str, str]
+    also_placed: tuple[str, ...] = ()
     left_out: tuple[str, ...]
     evicted: tuple[str, ...]
     changes: dict[str, Any]

@@ -72,6 +72,7 @@ class WhatIfScenario(PlanModel):
     new_pods: tuple[str, ...]
     daemons: tuple[str, ...]
     notes: tuple[str, ...]
+    assumptions: tuple[str, ...] = ()
     after: Round
     tiers: tuple[WhatIfTier, ...]
     first_difference: str | None

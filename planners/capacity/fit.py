@@ -17,6 +17,7 @@ from ...models.progress import unwatched
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
 from ...solver.deadline import Deadline, monotonic
+from ..assumptions import of_fit
 from .fit_gangs import are_plain, plain_pods_first
 
 if TYPE_CHECKING:
@@ -146,6 +147,7 @@ def fit(
         optimal=ours,
         greedy=_fitting(greedy, around, template, open_ended=True),
         limits=optimal.limits,
+        assumptions=tuple(of_fit(snapshot, template.pod, evict=wanted.evict)),
         stats=stats,
     )
 

@@ -49,7 +49,10 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
     options = _letting(reasons)
-    task = task_of(snapshot, told.nodes, DrainOptions(rolling=told.rolling, moves=options), unwatched)
+    evicted = {step.mark for step in told.steps if step.mark}
+    task = task_of(
+        snapshot, told.nodes, DrainOptions(rolling=told.rolling, moves=options), unwatched, evicted
+    )
     try:
         changes: list[Change] = [*changes_of(task.moving, told.steps)]  # type: ignore[list-item]
         check_drained(task, changes, unwatched)

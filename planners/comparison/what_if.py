@@ -26,6 +26,7 @@ from ...models.results.what_if import (
 from ...models.tiers import importance
 from ...simulation.node_pods import NodePods
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
+from ..assumptions import of_changes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -211,6 +212,7 @@ def _scenario(
         new_pods=changed.new_pods,
         daemons=daemons,
         notes=changed.notes,
+        assumptions=tuple(of_changes(snapshot, changed)),
         after=after,
         tiers=tiers,
         first_difference=next((tier.name for tier in tiers if _differs(tier)), None),

@@ -87,8 +87,8 @@ def test_the_document_has_every_field(files):
     document = json.loads(files("@gang", "-o", "json", "--evict", "--max-violations", "0").stdout)
     assert list(document) == [
         "formatVersion",
-        "instance", "template", "podsPerCopy", "waiting", "evict", "tried", "enough", "optimal", "greedy",
-        "limits", "stats",
+        "instance", "template", "podsPerCopy", "waiting", "evict", "tried", "enough", "rejected", "optimal",
+        "greedy", "limits", "assumptions", "stats",
     ]  # fmt: skip
     assert list(document["optimal"]) == [
         "copies", "bound", "proven", "waitingScheduled", "nodes", "evictions", "next",
@@ -107,8 +107,8 @@ def test_a_template_comes_from_standard_input(files):
 @pytest.mark.parametrize(
     "template, options, words",
     [
-        pytest.param("@two", (), "has 2 Pods; what is needed is one, the template", id="two pods"),
-        pytest.param("@none", (), "has 0 Pods; what is needed is one, the template", id="no pod"),
+        pytest.param("@two", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
+        pytest.param("@none", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
         pytest.param("@loose", (), "is no gang: a copy needs minCount", id="a group without minCount"),
         pytest.param(
             "@lost", (), "names PodGroup default/g, which is not there", id="a member without its group"

@@ -98,7 +98,6 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
 @pytest.mark.parametrize(
     "options, words",
     [
-        pytest.param(["--group-label", "pool"], "go with --consolidate only", id="a label without it"),
         pytest.param(["--ignore-annotations"], "go with --consolidate only", id="moves without it"),
         pytest.param(["--consolidate", "--max-price", "1"], "does not go with", id="a limit of the price"),
     ],

@@ -29,7 +29,9 @@ def test_the_tables_tell_what_is_gained_and_by_which_moves():
     assert words[:2] == ["rebalance-half-used: free-nodes", "2 moves in 1 batch, 2 nodes emptied"]
     assert words[2].startswith("proven optimal, ")
     assert words[2].endswith(" s, replayed in 6 steps")
-    assert [" ".join(line.split()) for line in words[3:] if "─" not in line] == [
+    assert [
+        " ".join(line.split()) for line in words[3 : words.index("Assumptions") - 1] if "─" not in line
+    ] == [
         "",
         "Tiers, most important first",
         "tier value bound one node at a time",

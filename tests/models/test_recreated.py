@@ -45,7 +45,7 @@ def test_replacements_come_last_and_under_free_names():
 def test_a_claim_of_devices_that_was_made_for_the_pod_is_made_anew():
     old = user("p", "ours", made=[("e", "p-gpu"), ("n",)]).on("a")
     mine = device_claim("p-gpu", owner="p", has=[("r", "pool", "d")], at="a", users=["p"])
-    before = cluster(old, template("t"), mine, device_claim("ours"))
+    before = cluster(old, mine, device_claim("ours"))
     after = with_replacements(before, {"default/p"}).snapshot
     [_, new] = after.pods
     assert [item.name for item in after.resource_claims] == ["p-gpu", "ours", "p-moved-e"]
@@ -76,6 +76,6 @@ def test_an_ephemeral_volume_is_made_anew_and_a_claim_by_name_is_kept():
         "p-moved-scratch",
     ]
     made = after.persistent_volume_claims[-1]
-    assert made.spec == own.spec.model_copy(update={"volume_name": None})
+    assert made.spec == old.build().spec.volumes[-1].ephemeral.volume_claim_template.spec
     assert not made.metadata.annotations
     assert made.metadata.controller.uid == after.pods[-1].metadata.uid

@@ -47,7 +47,7 @@ def told(suggestions=(), others_may_wait=False, **fields):
 
 def test_pods_that_are_alike_are_counted():
     assert told((FOUND,)).startswith(
-        "test: shop/web and 2 pods like it would run after a change (priority 5)"
+        "test: shop/web, one of 3 similar pending pods, would run after a change (priority 5)"
     )
 
 

@@ -45,6 +45,10 @@ Pods with another fate
   ─────────────────────────────────────────────────────
   shop/p   n2       -       runs only before the change
   shop/r   n2       -       runs only before the change
+
+Assumptions
+  - new pods equal the old ones, as the input lacks their controller: ReplicaSet shop/r
+  - the Node objects are deleted, and their pods with them: n2
 """
 
 

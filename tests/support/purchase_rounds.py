@@ -150,9 +150,9 @@ def _slice(devices):
     }
 
 
-def purchases(round_):
+def purchases(round_, usable=None):
     """Return every purchase that limits and money allow, the cheapest first."""
-    catalogue = round_.catalogue
+    catalogue = usable or round_.catalogue
     found = [
         counts
         for counts in product(range(MOST), repeat=len(catalogue.offers))
@@ -165,7 +165,7 @@ def best_worth(round_):
     """Return the worth of the best purchase, by trying every plan of every one; None where there is none."""
     market = Market(round_.snapshot, round_.catalogue, SolveOptions(), changed_by)
     best = None
-    for counts in purchases(round_):
+    for counts in purchases(round_, market.catalogue):
         price, nodes = round_.catalogue.price(counts), sum(counts)
         if best is not None and best <= worth(market.most, price, nodes):
             break

@@ -13,19 +13,22 @@ from ....models.moves import MoveOptions
 from ....models.progress import unwatched
 from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
 from ....models.results.provision import BoughtNodes, PurchaseTier
-from ....models.results.rebalance import Unmovable
+from ....models.results.rebalance import Protected, Unmovable
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
+from ...assumptions import of_purchase
+from ...disruption.moves.assumptions import of_moves
 from ...disruption.rebalance.decoding import in_batches, outcome_of
 from ...disruption.rebalance.document import rebalancing
+from ...disruption.rebalance.soft_constraints import with_soft_constraints
 from ...disruption.rebalance.value import free_nodes
+from ..provision.owned import owned_nodes, what_is_left
 from ..provision.trial import Market
-from .owned import owned_nodes, returnable, what_is_left
-from .round import Ask
+from .round import Ask, BoughtRound
 from .search import Search
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ....framework.state.state import State
     from ....models.inputs.purchases import Catalogue
@@ -78,7 +81,12 @@ def consolidate(
     found = Search(ask, Deadline(start + options.time_limit), begin, watch).run()
     best = found.best
     at = best.at
-    best = replace(best, best=in_batches(at.problem, best.best))
+    best = replace(
+        best,
+        best=with_soft_constraints(
+            at.problem, in_batches(at.problem, best.best), "none", Deadline.after(0.05 * options.time_limit)
+        ),
+    )
     plan = _plan(ask, best, found.bounds, watch)
     placed = {binding.pod for binding in plan.bindings}
     names = at.round.cluster.node_names
@@ -98,7 +106,12 @@ def consolidate(
             )
             for i, reason in sorted(at.round.staying.items())
         ),
+        protected=tuple(_protected(ask, at, plan)),
         changes=_changes(ask, best, plan),
+        assumptions=(
+            *of_purchase(snapshot, catalogue, ask.owned),
+            *of_moves(snapshot, at.round.moving, admit=True),
+        ),
         interrupted=found.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
@@ -118,7 +131,7 @@ def question(
     owned = owned_nodes(snapshot, catalogue, group_label)
     left = what_is_left(catalogue, owned)
     market = Market(replace(snapshot, pods=pods), left, options, change, watch=watch)
-    return Ask(market, owned, returnable(catalogue, owned), moves)
+    return Ask(market, owned, {item.name: item.least for item in catalogue.limits}, moves)
 
 
 def _plan(
@@ -163,6 +176,20 @@ def _plan(
         bindings=told.bindings,
         steps=told.steps,
         batches=told.batches,
+    )
+
+
+def _protected(ask: Ask, at: BoughtRound, plan: ConsolidationPlan) -> Iterator[Protected]:
+    reasons = dict(at.round.protected)
+    returned = {item.node for item in plan.returned}
+    for group, members in ask.members(at.bought).items():
+        remaining = [name for name in members if name not in returned]
+        for name in remaining if len(remaining) <= ask.minimum[group] else ():
+            reasons.setdefault(name, f"node group {group} is at its min of {ask.minimum[group]}")
+    return (
+        Protected(node=node.name, reason=reasons[node.name])
+        for node in ask.market.snapshot.nodes
+        if node.name in reasons
     )
 
 

@@ -88,6 +88,8 @@ class OneByOne:
         if pods is None:
             return False
         within = ~free_nodes(cluster, at.round.mobility, state)
+        if at.round.mobility.at_floor(node, within):
+            return False
         within[node] = False
         steps = emptied(problem, state, pods, np.asarray(within), first)
         if steps is None:

@@ -41,14 +41,14 @@ class Ask:
         What can be bought, with the limits that the nodes that stand leave.
     owned : mapping
         Node that has a price -> place of its offer.
-    returnable : frozenset of str
-        Those of them that may be returned.
+    minimum : mapping
+        Group -> its minimum size, existing nodes included.
     moves : MoveOptions
     """
 
     market: Market
     owned: Mapping[str, int]
-    returnable: frozenset[str]
+    minimum: Mapping[str, int]
     moves: MoveOptions
 
     def price_of(self, name: str) -> int:
@@ -59,6 +59,16 @@ class Ask:
     def price_now(self) -> int:
         """What the nodes that stand cost together."""
         return sum(map(self.price_of, self.owned))
+
+    def members(self, bought: Bought) -> dict[str, list[str]]:
+        """Return the existing and new nodes of each group."""
+        offers = self.market.catalogue.offers
+        found: dict[str, list[str]] = {group: [] for group in self.minimum}
+        for name, k in self.owned.items():
+            found[offers[k].group].append(name)
+        for offer, names in zip(offers, bought.nodes, strict=True):
+            found[offer.group] += names
+        return found
 
     def round_on(
         self, snapshot: Snapshot, bought: Bought, watch: ProgressListener, *, paid: bool
@@ -75,11 +85,20 @@ class Ask:
         offers = self.market.catalogue.offers
         new = {name: offer.price for offer, names in zip(offers, bought.nodes, strict=True) for name in names}
         names = found.cluster.node_names
-        stays = [name not in self.returnable and (paid or name not in new) for name in names]
+        stays = [name not in self.owned and (paid or name not in new) for name in names]
         mobility = replace(
             found.mobility,
             prices=np.array([new.get(name, self.price_of(name)) for name in names], dtype=np.int64),
-            kept=found.mobility.kept | np.array(stays, dtype=np.bool_),
+            kept=(found.mobility.kept & np.array([name not in new for name in names], dtype=np.bool_))
+            | np.array(stays, dtype=np.bool_),
+            floors=tuple(
+                (
+                    tuple(found.cluster.node_index[name] for name in members),
+                    max(len(members) - self.minimum[group], 0),
+                )
+                for group, members in self.members(bought).items()
+                if self.minimum[group]
+            ),
         )
         return replace(found, mobility=mobility)
 

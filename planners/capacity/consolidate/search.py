@@ -167,7 +167,7 @@ class Search:
         full = self._full(found)
         price = next(tier.value for tier in found.best.value.tiers if tier.name == tiers.PRICE)
         limits = {item.name: item.most for item in market.catalogue.limits}
-        minimum = {item.name: item.least for item in market.catalogue.limits}
+        minimum = self._ask.minimum
         most = []
         for offer, least in zip(market.catalogue.offers, least_of(market, None), strict=True):
             caps = [max(len(market.waiting) + movers, minimum[offer.group])]

@@ -50,13 +50,24 @@ def least_price(ask: Ask, most: Counts, seconds: float, watch: ProgressListener)
     due = [-int(amount) for amount in sums.room[:, mobility.kept].sum(axis=1)]
     for cls in problem.classes:
         due = [d + cls.size * int(amount) for d, amount in zip(due, sums.least(cls), strict=True)]
+    floors = [
+        (ask.minimum[group], [index[name] for name in names])
+        for group, names in ask.members(bought).items()
+        if ask.minimum[group]
+    ]
+    floor_of = {n: k for k, (_, nodes) in enumerate(floors) for n in nodes}
     for n in np.flatnonzero(~mobility.kept).tolist():
-        kinds[int(mobility.prices[n]), *(int(amount) for amount in sums.room[:, n])] += new.get(n, 1)
+        kinds[int(mobility.prices[n]), *(int(amount) for amount in sums.room[:, n]), floor_of.get(n, -1)] += (
+            new.get(n, 1)
+        )
     model = cp_model.CpModel()
     numbers = [model.new_int_var(0, number, "x") for number in kinds.values()]
     for r, amount in enumerate(due, 1):
         if amount > 0:
             add_at_most(model, [-kind[r] for kind in kinds], numbers, list(kinds.values()), -amount)
+    for k, (minimum, nodes) in enumerate(floors):
+        size = sum(number for kind, number in zip(kinds, numbers, strict=True) if kind[-1] == k)
+        model.add(size + int(mobility.kept[nodes].sum()) >= minimum)
     model.minimize(sum(kind[0] * number for kind, number in zip(kinds, numbers, strict=True)))
     bound = cpsat.solve(cp_solver(max(min(seconds, _SECONDS), 0.1)), model, if_infeasible="no_solution").bound
     return None if bound is None else int(mobility.prices[mobility.kept].sum()) + bound

@@ -10,9 +10,12 @@ from ....models.progress import unwatched
 from ....models.results.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
+from ...assumptions import of_purchase
 from .master import PRICE
+from .owned import owned_nodes, what_is_left
 from .search import search
 from .trial import Market
+from .unhelped import offer_refusals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -37,6 +40,7 @@ def provision(
     begin: Callable[[str], None] = lambda words: None,
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
+    group_label: str = "",
 ) -> Provision:
     """Find the cheapest nodes on which all pods that wait are placed, else the most of them by priority.
 
@@ -52,6 +56,8 @@ def provision(
         Hears in words what is done next.
     waited : float
         Seconds that it took to read the input.
+    group_label : str
+        The label that names an existing node's group; by default the templates' labels identify it.
 
     Returns
     -------
@@ -65,6 +71,8 @@ def provision(
     """
     start = monotonic()
     options = options or SolveOptions()
+    owned = owned_nodes(snapshot, catalogue, group_label)
+    catalogue = what_is_left(catalogue, owned)
     market = Market(snapshot, catalogue, options, change, progress, watch)
     found = search(market, max_price, Deadline(start + options.time_limit), begin)
     best = found.best
@@ -89,9 +97,11 @@ def provision(
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / MILLION if as_good else None,
         waiting=tuple(sorted(pod for pod in market.waiting if pod not in placed)),
+        refusals=() if found.interrupted else tuple(offer_refusals(market, best, max_price)),
         daemons=market.bought(best.counts).daemons,
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
+        assumptions=("no running pod moves or is preempted", *of_purchase(snapshot, catalogue, owned)),
         interrupted=found.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import product
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
+from ....framework.rules.affinity import matches_incoming, required_affinity
+from ....framework.rules.spread import hard_constraints, spread_matches
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
@@ -45,9 +48,28 @@ class Sample:
         return np.array([cls.size for cls in self.problem.classes], dtype=np.int64)
 
     def useful(self, counts: Counts) -> Counts:
-        """Lower numbers of nodes to those that can each have a pod."""
+        """Lower numbers of nodes to those that can each have a pod, or help one by their daemons."""
         pods = ((self.takes(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
-        return tuple(min(n, int(k)) for n, k in zip(counts, pods.tolist(), strict=True))
+        return tuple(
+            min(n, max(k, self._for_daemons(node)))
+            for n, k, node in zip(counts, pods.tolist(), self.nodes.tolist(), strict=True)
+        )
+
+    def _for_daemons(self, node: int) -> int:
+        """Bound the copies of a node whose daemons can satisfy an affinity or fill up a spread domain."""
+        cluster, most = self.problem.cluster, 0
+        for cls, daemon in product(self.problem.classes, self.problem.state.pods_on(node)):
+            if any(matches_incoming(cluster, term, daemon) for term in required_affinity(cluster, cls.pod)):
+                most = max(most, 1)
+            for constraint in hard_constraints(cluster, cls.pod):
+                if spread_matches(cluster, constraint, cls.pod, daemon):
+                    most = max(
+                        most,
+                        sum(
+                            spread_matches(cluster, constraint, cls.pod, j) for j in range(len(cluster.pods))
+                        ),
+                    )
+        return most
 
 
 def sample(market: Market) -> Sample:

@@ -155,7 +155,7 @@ class _Search:
 
     def _most(self, samples: Sample) -> Counts:
         """Return how many nodes of each offer can be of use."""
-        catalogue, pods = self._market.catalogue, len(self._market.waiting)
+        catalogue, pods = self._market.catalogue, len(samples.problem.cluster.pods)
         limits = {item.name: item for item in catalogue.limits}
         most = []
         for offer in catalogue.offers:

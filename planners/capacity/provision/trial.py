@@ -13,6 +13,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ....models import tiers
+from ....models.lifecycle.daemons import is_daemon, is_mirror, node_meant
+from ....models.lifecycle.owners import owner_key
 from ....models.progress import unwatched
 from ....solver.api import solve_both, solve_round
 from ...comparison.what_if import settled
@@ -116,6 +118,30 @@ class Market:
         self.trials: dict[Counts, Trial] = {}
         self._progress = progress
         self._watch = watch
+        self.too_small = self._too_small()
+        if self.too_small:
+            offers = (replace(o, stock=0) if o.name in self.too_small else o for o in catalogue.offers)
+            usable = {offer.group for offer in catalogue.offers if offer.name not in self.too_small}
+            limits = (item if item.name in usable else replace(item, least=0) for item in catalogue.limits)
+            self.catalogue = replace(catalogue, offers=tuple(offers), limits=tuple(limits))
+
+    def _too_small(self) -> dict[str, str]:
+        """Return the offers whose nodes cannot hold their own DaemonSet and static pods, with the reason."""
+        if not self.snapshot.daemon_sets and not any(
+            is_daemon(p) or is_mirror(p) for p in self.snapshot.pods
+        ):
+            return {}
+        bought = self.bought((1,) * len(self.catalogue.offers))
+        offer_of = {
+            name: offer.name for offer, [name] in zip(self.catalogue.offers, bought.nodes, strict=True)
+        }
+        return {
+            offer_of[
+                node_meant(pod)
+            ]: f"too small for {' '.join(owner_key(pod)) if is_daemon(pod) else 'its static pods'}"
+            for pod in bought.snapshot.pods[len(self.snapshot.pods) :]
+            if not pod.spec.node_name
+        }
 
     @cached_property
     def waiting(self) -> dict[str, int]:

@@ -270,6 +270,7 @@ class Question:
                 for step in trial.steps
             ),
             placed={key: node for key, node in sorted(placed.items()) if key in self.subject.keys},
+            also_placed=tuple(key for key in self.alike if key in placed),
             left_out=tuple(sorted(self.before.placed().keys() - placed.keys())),
             evicted=tuple(sorted(evicted - {item.pod for item in self.before.evictions})),
             changes=changes.document(),

@@ -6,22 +6,18 @@ passed are tried without the others.
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING
 
-from ....framework.rules.eviction_budgets import charged
+from ....framework.moves.placement import Choose, place_replacements
 from ....framework.state.moves import Bind, Leave, Mark
-from ....solver.plans.apply import apply_moves
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
+    from ....framework.vocabulary.arrays import Bools
     from .moving import Moving
-
-    Choose = Callable[[State, int, int], int]
-    """The node for a replacement in a state, given the pod that it replaces; -1 for none."""
 
 
 class Batches:
@@ -35,7 +31,9 @@ class Batches:
         The steps so far.
     """
 
-    def __init__(self, moving: Moving, state: State, choose: Choose) -> None:
+    def __init__(self, moving: Moving, state: State, choose: Choose, uncordoned: Bools | None = None) -> None:
+        self._uncordoned = uncordoned
+        self._allowances = moving.rules.allowances
         self.state = state
         self.changes: list[Change] = []
         self._moving = moving
@@ -56,7 +54,7 @@ class Batches:
         """
         waiting = list(pods)
         while waiting:
-            allowed = self._within_budgets(waiting)
+            allowed = self._allowances.batch(self.state, waiting)
             done = self._batch(allowed)
             if whole and len(done) < len(allowed):
                 # Once more, now that the others have moved.
@@ -76,7 +74,7 @@ class Batches:
         """Move running pods, the first ones first; stop, and return false, as soon as one finds no place."""
         waiting = list(pods)
         while waiting:
-            batch = self._within_budgets(waiting)
+            batch = self._allowances.batch(self.state, waiting)
             if not batch or len(self._try(batch)) < len(batch):
                 return False
             gone = frozenset(batch)
@@ -106,19 +104,9 @@ class Batches:
         return batch
 
     def _one(self, waiting: Sequence[int]) -> Sequence[int]:
-        return next(([pod] for pod in self._within_budgets(waiting, alone=True) if self._try([pod])), [])
-
-    def _within_budgets(self, waiting: Iterable[int], *, alone: bool = False) -> list[int]:
-        """Return pods that may leave together, or each alone."""
-        taken: Counter[str] = Counter()
-        batch: list[int] = []
-        for pod in waiting:
-            budgets = charged(self._moving.cluster, pod)
-            if all(taken[budget.key] < budget.allowed for budget in budgets):
-                if not alone:
-                    taken.update(budget.key for budget in budgets)
-                batch.append(pod)
-        return batch
+        return next(
+            ([pod] for pod in waiting if self._allowances.permit(self.state, pod) and self._try([pod])), []
+        )
 
     def _try(self, batch: Sequence[int]) -> dict[int, int]:
         """Let a batch leave and bind who passes; that stands only where all do. Return who passes."""
@@ -129,20 +117,13 @@ class Batches:
         for pod in batch:
             steps += leave(state, pod)
         bound: dict[int, int] = {}
-        again = True
-        while again:
-            again = False
-            for pod in batch:
-                if pod in bound:
-                    continue
-                new = moving.replaced_by(pod)
-                node = self._choose(state, new, pod)
-                if node >= 0 and node != homes[pod]:
-                    bind = Bind(new, node)
-                    apply_moves(moving.cluster, state, [bind])
-                    steps.append(bind)
-                    bound[pod] = node
-                    again = len(bound) < len(batch)
+        old = {moving.replaced_by(pod): pod for pod in batch}
+        while pending := {new: homes[pod] for new, pod in old.items() if pod not in bound}:
+            binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)
+            if not binds:
+                break
+            steps += binds
+            bound.update((old[bind.pod], bind.node) for bind in binds)
         if len(bound) == len(batch):
             self.changes += steps
             self._homes += homes.values()

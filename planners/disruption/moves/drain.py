@@ -10,6 +10,7 @@ Whatever is printed as an order was replayed. Source: docs/model.md, "Moves"; do
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.movable import WITH_NODE, WORDS
@@ -20,6 +21,7 @@ from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from . import in_name_order
+from .assumptions import of_drain
 from .drained import check_drained, faults_of_drain, stages_of
 from .emptying import Emptying
 from .proofs import certain_obstacles, searched_obstacles, tried_orders
@@ -82,11 +84,12 @@ def drain(
     start = monotonic()
     search = search or SolveOptions()
     task = task_of(snapshot, nodes, wanted, watch)
-    decision = _Decision(task, search, progress, watch, start)
+    decision = _Decision(snapshot, task, search, progress, watch, start)
     named = in_name_order.InNameOrder(task)
     watch("draining by name")
     by_name = named.run()
     interrupted = not _until_interrupted(decision, by_name)
+    original, task = task, decision.task
     if decision.changes is not None:
         order = decision.changes
         _, again = run_to_the_end(lambda: check_drained(task, order, watch))
@@ -116,7 +119,8 @@ def drain(
         obstacles=decision.obstacles,
         once_open=once_open,
         uncordoned=tuple(map(task.name, sorted(task.shut))) if decision.changes is not None else (),
-        in_name_order=_told(task, named, by_name, [each for each in staying if each.blocks]),
+        in_name_order=_told(original, named, by_name, [each for each in _staying(original) if each.blocks]),
+        assumptions=tuple(of_drain(snapshot, task, possible=decision.changes is not None)),
         stats=DrainStats(
             wall_seconds=round(waited + monotonic() - start, 3),
             verified=decision.changes is not None,
@@ -163,13 +167,15 @@ class _Decision:
 
     def __init__(
         self,
+        snapshot: Snapshot,
         task: Task,
         search: SolveOptions,
         progress: ProgressCallback | None,
         watch: ProgressListener,
         start: float,
     ) -> None:
-        self._task = task
+        self.task = task
+        self._snapshot = snapshot
         self._search = search
         self._progress = progress
         self._watch = watch
@@ -186,28 +192,58 @@ class _Decision:
 
     def decide(self, by_name: in_name_order.NamedRun) -> None:
         """Find an order or a proof."""
-        task = self._task
+        self._decide(by_name)
+        if self.changes is None and not self.task.rolling:
+            self._move_whole_gangs()
+
+    def _move_whole_gangs(self) -> None:
+        """Try again with the members on other nodes moving too: of one gang, then of all."""
+        task = self.task
+        gangs = [frozenset(task.moving.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()]
+        if not gangs or any(each.shortage or each.kind == "budget" for each in self.obstacles):
+            return
+        for companions in dict.fromkeys((*gangs[:_FEW], frozenset[str]().union(*gangs))):
+            if self._deadline.expired:
+                return
+            wider = task_of(
+                self._snapshot, list(map(task.name, task.nodes)), task.options, self._watch, companions
+            )
+            if not certain_obstacles(wider):
+                emptied = Emptying(wider, partial(self._places, wider), self._deadline, self._watch).run()
+                if not emptied.left:
+                    self.task, self.changes, self.obstacles = (
+                        wider,
+                        (*wider.first_steps, *emptied.changes),
+                        (),
+                    )
+                    return
+
+    def _decide(self, by_name: in_name_order.NamedRun) -> None:
+        task = self.task
         self.obstacles = certain_obstacles(task)
         if self.obstacles:
             return
-        emptied = Emptying(task, self._places, self._deadline, self._watch).run()
-        if not emptied.left:
+        emptied = Emptying(task, partial(self._places, task), self._deadline, self._watch).run()
+        # A rolling drain can evict a Job's pod twice, which only the replay counts.
+        recount = task.rolling and task.moving.rules.allowances.jobs
+        if not emptied.left and (not recount or self._holds(emptied.changes)):
             self.changes = (*task.first_steps, *emptied.changes)
         elif not self.take(by_name):
             self.obstacles = searched_obstacles(task, self._most_places)
             if not self.obstacles and len(task.pods) <= _FEW:
                 found, self.obstacles = tried_orders(task)
-                self.changes = None if found is None else (*task.first_steps, *found)
+                if found is not None and (not recount or self._holds(found)):
+                    self.changes = (*task.first_steps, *found)
 
     def take(self, by_name: in_name_order.NamedRun) -> bool:
         """Take the drain by name for the answer, where it is one; return whether it is."""
         if by_name.finished and self._holds(by_name.changes):
-            self.changes = (*self._task.first_steps, *by_name.changes)
+            self.changes = (*self.task.first_steps, *by_name.changes)
         return self.changes is not None
 
     def _holds(self, changes: Sequence[Change]) -> bool:
-        """Whether a drain by name is a drain in the sense of docs/model.md."""
-        task = self._task
+        """Whether some steps are a drain in the sense of docs/model.md."""
+        task = self.task
         fault = follow(task.moving, (*task.first_steps, *changes), task.shut).fault
         return not fault and not any(faults_of_drain(task, changes))
 
@@ -216,13 +252,15 @@ class _Decision:
         left = self._deadline.remaining
         return replace(self._search, time_limit=left) if left > 0 else None
 
-    def _places(self, state: State, pods: Collection[int], closed: Collection[int]) -> dict[int, int]:
+    def _places(
+        self, task: Task, state: State, pods: Collection[int], closed: Collection[int]
+    ) -> dict[int, int]:
         from .rounds import places
 
         search = self._left()
         if search is None:
             return {}
-        return places(self._task.moving, state, pods, closed, search, self._progress)
+        return places(task.moving, state, pods, closed, search, self._progress)
 
     def _most_places(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
         from .rounds import most_places
@@ -231,13 +269,13 @@ class _Decision:
         if search is None:
             return len(pods)
         return most_places(
-            self._task.moving,
+            self.task.moving,
             state,
             pods,
             closed,
             search,
             self._progress,
-            others_stand=(self._task.rolling or 1) == 1,
+            others_stand=(self.task.rolling or 1) == 1,
         )
 
 

@@ -43,6 +43,7 @@ def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
     where = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
     held = Counter(where.values())
     closed = set(task.shut)
+    companions = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
     begun: set[int] = set()
     done: set[int] = set()
     for number, change in enumerate(changes):
@@ -54,7 +55,7 @@ def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
                 home = where.pop(pod)
                 held[home] -= 1
                 begun.add(home)
-                if home not in closed:
+                if home not in closed and pod not in companions:
                     yield f"step {number} takes {moving.cluster.pods[pod].key} from a node that is open"
             case Bind(pod, node):
                 held[node] += 1
@@ -104,7 +105,8 @@ class _Telling:
             case Cordon(node):
                 self._begin(node)
             case Leave(pod) if pod in self._where:
-                self._begin(self._where[pod])
+                if self._where[pod] in self._task.nodes:
+                    self._begin(self._where[pod])
                 self._leave(pod)
             case Bind(pod, node):
                 self._leaving = False

@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.rules.eviction_budgets import charged
-from ....framework.state.moves import Bind, Cordon, Uncordon
-from ....solver.plans.apply import apply_moves
+from ....framework.moves.placement import place_replacements
+from ....framework.state.moves import Cordon, Uncordon
 from .batches import Batches, leave
 from .obstacles import lack_of_places, lack_of_room
 from .placing import by_scores, largest_first, relocating, tightly
@@ -28,7 +27,6 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
-    from .batches import Choose
     from .task import Task
 
     Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
@@ -90,7 +88,7 @@ class Emptying:
         self._open[list(task.shut)] = False
         self._settled = np.ones(n, dtype=np.bool_)
         self._settled[list(task.nodes)] = False
-        self._choices = [relocating(choice, self._open, self._settled) for choice in (by_scores, tightly)]
+        self._choices = [relocating(choice, self._settled) for choice in (by_scores, tightly)]
 
     def run(self) -> Emptied:
         """Empty the nodes."""
@@ -118,6 +116,9 @@ class Emptying:
 
     def _pods_on(self, node: int) -> list[int]:
         return self._task.movable_on(self._state, node)
+
+    def _leaving(self, nodes: Sequence[int]) -> list[int]:
+        return [i for n in nodes for i in self._pods_on(n)] if self._rolling else list(self._task.pods)
 
     def _next(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
         """Empty the next nodes, as many together as may be and as goes; None where none can be emptied."""
@@ -178,13 +179,11 @@ class Emptying:
         thoroughly : bool
             Whether the second choice is tried, too, and pods once more that found no place.
         """
-        pods = [i for n in nodes for i in self._pods_on(n)]
-        if any(budget.allowed < 1 for i in pods for budget in charged(self._moving.cluster, i)):
-            return None
+        pods = self._leaving(nodes)
         was = self._open[list(nodes)].copy()
         self._open[list(nodes)] = False
         for choose in self._choices if thoroughly else self._choices[:1]:
-            batches = Batches(self._moving, self._state, choose)
+            batches = Batches(self._moving, self._state, choose, self._open)
             order = largest_first(self._moving.cluster, pods)
             if not batches.run(order, whole=True) if thoroughly else batches.run_at_once(order):
                 self._state = batches.state
@@ -195,14 +194,14 @@ class Emptying:
 
     def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
         """Move all pods of some nodes as the round's best plan has it; None where that does not go."""
-        pods = [i for n in nodes for i in self._pods_on(n)]
+        pods = self._leaving(nodes)
         if self._deadline.expired:
             return None
         closed = {*nodes, *np.flatnonzero(~self._open).tolist()}
         targets = self._placing(self._state, pods, closed)
         if len(targets) < len(pods):
             return None
-        ordered = sequence(self._moving, self._state, targets)
+        ordered = sequence(self._moving, self._state, targets, closed=closed)
         if ordered.changes is None:
             return None
         self._state = ordered.state
@@ -215,35 +214,23 @@ class Emptying:
         None where their budgets do not let them, or one has no place even then.
         """
         pods = self._pods_on(node)
-        if any(budget.allowed < 1 for i in pods for budget in charged(self._moving.cluster, i)):
-            return None
         before = self._state.copy()
         was = bool(self._open[node])
         self._open[node] = False
         scores, tight = self._choices
-        batches = Batches(self._moving, self._state, tight)
+        batches = Batches(self._moving, self._state, tight, self._open)
         left = batches.run(largest_first(self._moving.cluster, pods))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
-        taken = Counter(budget.key for pod in left for budget in charged(self._moving.cluster, pod))
-        if all(taken[b.key] <= b.allowed for pod in left for b in charged(self._moving.cluster, pod)):
+        if self._moving.rules.allowances.batch(state, left) == left:
             for pod in left:
                 steps += leave(state, pod)
             self._open[node] = True
             steps.append(Uncordon(node))
-            bound = [self._bind(state, pod, scores) for pod in left]
-            if None not in bound:
+            pending = dict.fromkeys(map(self._moving.replaced_by, left), -1)
+            binds = place_replacements(self._moving.rules, state, pending, scores, self._open)
+            if len(binds) == len(left):
                 self._state = state
-                return (*steps, *(bind for bind in bound if bind is not None))
+                return (*steps, *binds)
         self._state, self._open[node] = before, was
         return None
-
-    def _bind(self, state: State, old: int, choose: Choose) -> Bind | None:
-        """Bind what replaces a pod that has left; None where it has no place."""
-        new = self._moving.replaced_by(old)
-        node = choose(state, new, old)
-        if node < 0:
-            return None
-        bind = Bind(new, node)
-        apply_moves(self._moving.cluster, state, [bind])
-        return bind

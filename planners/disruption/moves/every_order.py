@@ -35,6 +35,7 @@ class _Position(NamedTuple):
     todo: frozenset[int]
     cordoned: frozenset[int]
     pending: dict[int, tuple[int, int]]
+    below_quorum: frozenset[int] = frozenset()
 
 
 class EveryOrder:
@@ -54,27 +55,39 @@ class EveryOrder:
 
     def is_goal(self, at: _Position) -> bool:
         """Whether every node is drained, and in a rolling drain uncordoned again."""
-        if at.pending or at.todo or (self._task.rolling and at.cordoned):
+        if at.pending or at.below_quorum or at.todo or (self._task.rolling and at.cordoned):
             return False
         return not any(self._task.movable_on(at.state, n) for n in at.cordoned)
 
     def key(self, at: _Position) -> Hashable:
         """Identify a position."""
         places = at.state.node_of.tobytes()
-        return places, at.todo, at.cordoned, frozenset(at.pending.items()), at.state.bindings()
+        return (
+            places,
+            at.below_quorum,
+            at.todo,
+            at.cordoned,
+            frozenset(at.pending.items()),
+            at.state.bindings(),
+        )
 
     def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
         task, moving, unschedulable = self._task, self._task.moving, at.cordoned | (at.todo & self._shut)
+        uncordoned = moving.nodes_except(unschedulable)
         for new, node in product(sorted(at.pending), range(moving.cluster.n_nodes)):
-            if node not in unschedulable and fits(moving, at.state, new, node):
+            if node not in unschedulable and fits(moving, at.state, new, node, uncordoned):
                 rest = {i: origin for i, origin in at.pending.items() if i != new}
-                yield [Bind(new, node)], at._replace(state=applied(at.state, [Bind(new, node)]), pending=rest)
+                after = applied(at.state, [Bind(new, node)])
+                short = moving.rules.below_quorum(after, {*at.below_quorum, new})
+                yield [Bind(new, node)], at._replace(state=after, pending=rest, below_quorum=short)
+        if at.below_quorum:
+            return
         node_of = {pod: n for n in sorted(at.cordoned) for pod in task.movable_on(at.state, n)}
         if task.rolling:
             for node in sorted(at.cordoned.difference(node_of.values())):
                 yield [Uncordon(node)], at._replace(cordoned=at.cordoned - {node})
-        for pod, steps, after in evictions(at.state, node_of, (old for old, _ in at.pending.values())):
+        for pod, steps, after in evictions(moving, at.state, node_of):
             pending = {**at.pending, moving.replaced_by(pod): (pod, node_of[pod])}
             yield steps, at._replace(state=after, pending=pending)
         if task.rolling and len(at.cordoned) < task.rolling:

@@ -10,7 +10,6 @@ Source: kubectl drain.
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -18,14 +17,13 @@ import numpy as np
 
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
-from ....framework.rules.eviction_budgets import charged
-from ....framework.state.moves import Bind, Cordon, Uncordon
-from ....solver.plans.apply import apply_moves
+from ....framework.moves.placement import place_replacements
+from ....framework.state.moves import Cordon, Uncordon
 from .batches import leave
 from .placing import by_scores, relocating
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from ....framework.state.moves import Change
     from .task import Task
@@ -67,9 +65,9 @@ class InNameOrder:
         self._open = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
         self._open[list(task.shut)] = False
         # A drain that is not prepared prefers no node.
-        self._choose = relocating(by_scores, self._open, self._open)
+        self._choose = relocating(by_scores, self._open)
         self._out: dict[int, tuple[int, int]] = {}
-        self._taken: Counter[str] = Counter()
+        self._rules = task.moving.rules
         self._found = NamedRun()
 
     def run(self) -> NamedRun:
@@ -100,8 +98,11 @@ class InNameOrder:
     def message(self, old: int) -> str:
         """Return kube-scheduler's words about a stranded pod's replacement at the end."""
         cluster, new = self._moving.cluster, self._moving.replaced_by(old)
-        cycle = find_node(framework_for(cluster, new), self._state, new, self._open)
-        return cycle.message(cluster.n_nodes)
+        with self._rules.reserving(self._state):
+            cycle = find_node(framework_for(cluster, new), self._state, new, self._open)
+        if cycle.outcome != "bound":
+            return cycle.message(cluster.n_nodes)
+        return self._rules.refusal(self._state, new, cycle.node, self._open) or "its gang does not fit whole"
 
     def _cordon(self, nodes: Sequence[int]) -> None:
         self._found.changes += [Cordon(n) for n in nodes if self._open[n]]
@@ -116,9 +117,7 @@ class InNameOrder:
         any_left = False
         for node in nodes:
             for pod in self._pods_on(node):
-                budgets = charged(self._moving.cluster, pod)
-                if all(self._taken[budget.key] < budget.allowed for budget in budgets):
-                    self._taken.update(budget.key for budget in budgets)
+                if self._rules.allowances.refusing_budget(self._state, pod) is None:
                     self._out[self._moving.replaced_by(pod)] = pod, node
                     self._found.changes += leave(self._state, pod)
                     any_left = True
@@ -127,26 +126,15 @@ class InNameOrder:
     def _schedule(self) -> bool:
         """Place what waits, by priority; tell whether anything was placed."""
         pods = self._moving.cluster.pods
-        any_placed = False
-        for new in sorted(self._out, key=lambda i: (-pods[i].priority, i)):
-            old, _ = self._out[new]
-            node = self._choose(self._state, new, old)
-            if node < 0:
-                continue
-            bind = Bind(new, node)
-            apply_moves(self._moving.cluster, self._state, [bind])
-            self._found.changes.append(bind)
-            self._found.moves += 1
-            self._taken.subtract(budget.key for budget in charged(self._moving.cluster, old))
-            del self._out[new]
-            any_placed = True
-        return any_placed
+        pending = dict.fromkeys(sorted(self._out, key=lambda i: (-pods[i].priority, i)), -1)
+        binds = place_replacements(self._rules, self._state, pending, self._choose, self._open)
+        self._found.changes += binds
+        self._found.moves += len(binds)
+        for bind in binds:
+            del self._out[bind.pod]
+        return bool(binds)
 
     def _refuse(self, pods: Sequence[int]) -> None:
         for pod in pods:
-            full: Iterator[str] = (
-                budget.key
-                for budget in charged(self._moving.cluster, pod)
-                if self._taken[budget.key] >= budget.allowed
-            )
-            self._found.refused[pod] = int(self._state.node_of[pod]), next(full)
+            if budget := self._rules.allowances.refusing_budget(self._state, pod):
+                self._found.refused[pod] = int(self._state.node_of[pod]), budget.key

@@ -5,15 +5,22 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from ....framework.build import build_cluster
+from ....framework.moves.drain_spread import DrainSpread
+from ....framework.moves.rules import MoveRules
+from ....framework.rules.eviction_units import units
 from ....framework.rules.movable import Movable, movable
+from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.recreated import with_replacements
 from ....models.progress import ProgressListener, unwatched
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ....framework.index.cluster import Cluster
+    from ....framework.vocabulary.arrays import Bools
     from ....models.moves import MoveOptions
     from ....models.snapshot import Snapshot
 
@@ -36,6 +43,21 @@ class Moving:
     movable: Movable
     replacement: Mapping[int, int]
     original: Mapping[int, int]
+    rules: MoveRules
+
+    @classmethod
+    def of(cls, rules: MoveRules, found: Movable | None = None) -> Moving:
+        """Wrap the rules; `found` adds why other pods stay."""
+        original = {new: old for old, new in rules.replacement.items()}
+        return cls(
+            rules.cluster, found or Movable(tuple(rules.replacement), {}), rules.replacement, original, rules
+        )
+
+    def nodes_except(self, closed: Iterable[int]) -> Bools:
+        """Return a mask of all other nodes."""
+        mask = np.ones(self.cluster.n_nodes, dtype=np.bool_)
+        mask[list(closed)] = False
+        return mask
 
     def replaced_by(self, i: int) -> int:
         """Return the pod that replaces a pod: v' for v, and v' for v' itself, which may move on."""
@@ -63,14 +85,20 @@ def moving_in(
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
     watch: ProgressListener = unwatched,
+    *,
+    drain: bool = False,
+    rolling: bool = False,
 ) -> Moving:
-    """Number the replacements in a cluster that is numbered already; parameters as of `moving`."""
-    found = movable(before, options)
+    """Like `moving`, for an indexed cluster. In a `drain`, every selected pod has to move."""
     pods, names = before.pods, before.node_names
-    keys = [pods[i].key for i in found.pods if among(pods[i].key, names[pods[i].initial_node])]
-    with_new = with_replacements(before.snapshot, keys)
-    cluster = build_cluster(with_new.snapshot, watch, like=before)
+    selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
+    found = movable(before, options, selected, all_move=drain, whole_groups=not rolling)
+    with_new = with_replacements(before.snapshot, (pods[i].key for i in found.pods if i in selected))
+    # The pods of the input keep their numbers: the replacements come after them.
+    cluster = build_cluster(with_movable_groups(with_new.snapshot), watch, like=before)
     index = cluster.pod_index
     replacement = {index[old]: index[new] for old, new in with_new.replacement.items()}
-    # The pods of the input keep their numbers: the replacements come after them.
-    return Moving(cluster, found, replacement, {new: old for old, new in replacement.items()})
+    spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
+    if spread.strict:
+        cluster = build_cluster(spread.softened(cluster.snapshot), watch, like=cluster)
+    return Moving.of(MoveRules(cluster, replacement, (group.unit for group in units(before)), spread), found)

@@ -1,7 +1,7 @@
 """Why no order of moves can be: pods that may not move, budgets that allow nothing, and sums of room.
 
-All of it holds for every order. Moves leave a budget as it is in the end, so one that allows nothing at first
-never allows anything. Room is what is free while all that stands elsewhere stays there, so a sum of it is a
+All of it holds for every order. A budget stays closed unless replacing unhealthy pods can open it.
+Room is what is free while all that stands elsewhere stays there, so a sum of it is a
 proof for the nodes that have to be empty first.
 """
 
@@ -16,7 +16,7 @@ import numpy as np
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import wanted_room
-from ....framework.rules.eviction_budgets import charged
+from ....framework.rules.eviction_budgets import never_evictable
 from ....models.results.drain import Obstacle, Shortage
 from .budget_remedies import remedies
 
@@ -48,11 +48,9 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
     cluster = moving.cluster
     held: dict[str, list[int]] = defaultdict(list)
     sources = {}
-    for i in pods:
-        for budget in charged(cluster, i):
-            if not budget.allowed:
-                held[budget.key].append(i)
-                sources[budget.key] = budget.source
+    for i, budget in never_evictable(cluster, list(pods)).items():
+        held[budget.key].append(i)
+        sources[budget.key] = budget.source
     pods_of_input = tuple(pod for pod in cluster.snapshot.pods if not _is_replacement(moving, pod.key))
     snapshot = replace(cluster.snapshot, pods=pods_of_input)
     for key, covered in held.items():

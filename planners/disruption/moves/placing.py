@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ....framework.index.cluster import Cluster
+    from ....framework.moves.placement import Choose
     from ....framework.runs.packing import NodeChoice
     from ....framework.state.state import State
     from ....framework.vocabulary.arrays import Bools, Ints
-    from .batches import Choose
 
 
 def by_scores(state: State, pod: int, nodes: Ints) -> int:
@@ -38,15 +38,14 @@ def tightly(state: State, pod: int, nodes: Ints) -> int:
     return first_by_name(state, pod, nodes[free == free.min()])
 
 
-def relocating(choice: NodeChoice, schedulable: Bools, preferred: Bools) -> Choose:
-    """Apply a choice to the schedulable nodes except the pod's own, preferred ones first; both may change."""
+def relocating(choice: NodeChoice, preferred: Bools) -> Choose:
+    """Apply a choice to the preferred nodes first; that mask may change later."""
 
     def preferring(state: State, pod: int, nodes: Ints) -> int:
         return choice(state, pod, nodes[preferred[nodes]] if preferred[nodes].any() else nodes)
 
-    def choose(state: State, new: int, old: int) -> int:
-        elsewhere = np.arange(len(schedulable)) != state.node_of[old]
-        return choose_node(state, new, preferring, schedulable & elsewhere, cached=True)
+    def choose(state: State, new: int, allowed: Bools) -> int:
+        return choose_node(state, new, preferring, allowed, groups=False, cached=True)
 
     return choose
 

@@ -8,13 +8,14 @@ exists.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ....framework.rules.eviction_budgets import charged
+from ....framework.rules.eviction_budgets import charged, possible_gains
 from ....framework.rules.groups import group_of
+from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.results.drain import Obstacle
 from ....solver.ordering.depth_first import Verdict
 from .every_order import EveryOrder
@@ -115,10 +116,11 @@ def _leavers_may_help(task: Task) -> bool:
 def _of_all_firsts(task: Task, prove: Proof) -> Iterator[Obstacle]:
     """Yield a proof for each set of nodes of which one has to be empty first; none unless all have one."""
     state = task.start()
+    gains = possible_gains(task.moving.cluster, task.pods)
     found: list[Obstacle] = []
     for nodes in [(n,) for n in task.nodes] if task.rolling else [task.nodes]:
         pods = [i for n in nodes for i in task.movable_on(state, n)]
-        proofs = (prove(state, nodes, need) for need in _needs(task, pods))
+        proofs = (prove(state, nodes, need) for need in _needs(task, pods, gains))
         proof = next((each for each in proofs if each is not None), None)
         if proof is None:
             return
@@ -126,7 +128,7 @@ def _of_all_firsts(task: Task, prove: Proof) -> Iterator[Obstacle]:
     yield from found
 
 
-def _needs(task: Task, pods: list[int]) -> Iterator[Need]:
+def _needs(task: Task, pods: list[int], gains: Counter[int]) -> Iterator[Need]:
     """Yield how many of which pods have a place elsewhere when their nodes are empty.
 
     Those of a drain that is not rolling are all bound in the end. Until the first node of a rolling one comes
@@ -140,8 +142,9 @@ def _needs(task: Task, pods: list[int]) -> Iterator[Need]:
     allowed: dict[str, int] = {}
     for i in pods:
         for budget in charged(task.moving.cluster, i):
-            covered[budget.key].append(i)
-            allowed[budget.key] = budget.allowed
+            if budget.is_healthy(task.moving.cluster, i):
+                covered[budget.key].append(i)
+                allowed[budget.key] = disruptions_allowed(budget.source, gains[budget.index])
     for key, those in covered.items():
         if len(those) > allowed[key]:
             yield Need(those, len(those) - allowed[key], key)

@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.index import claim_keys
-from ....framework.measures.group_rules import faults_of_groups, nodes_for_member
-from ....framework.rules.eviction_budgets import charged
+from ....framework.measures.group_rules import faults_of_groups
 from ....framework.rules.movable import WORDS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
@@ -146,7 +145,9 @@ class _Run:
         self._waiting, self._came = waiting, set[int]()
         self._marked: set[int] = set()
         self._left: dict[int, tuple[int, int]] = {}
-        self._taken: Counter[str] = Counter()
+        self._rules = moving.rules
+        self._failures: Counter[str] = Counter()
+        self._below_quorum: frozenset[int] = frozenset()
 
     def step(self, change: Change | Deallocate) -> str:
         """Apply one change; return why it is not possible, empty where it is."""
@@ -188,10 +189,15 @@ class _Run:
             return f"marks {key}, which may not move: {WORDS[reason]}"
         if pod not in self._moving.replacement and pod not in self._moving.original:
             return f"marks {key}, which nothing replaces"
-        for budget in charged(self._cluster, pod):
-            self._taken[budget.key] += 1
-            if self._taken[budget.key] > budget.allowed:
-                return f"marks {key} while budget {budget.key}, which allows {budget.allowed}, has none left"
+        for member in self._rules.below_quorum(self.state, self._below_quorum):
+            return f"marks {key} while the gang of {self._cluster.pods[member].key} is only partly bound"
+        self._below_quorum = frozenset()
+        if budget := self._rules.allowances.refusing_budget(self.state, pod):
+            return f"marks {key} while budget {budget.key}, which allows {budget.allowed}, has none left"
+        if limit := self._rules.allowances.job_of.get(pod):
+            self._failures[limit.job] += 1
+            if self._failures[limit.job] > limit.retries:
+                return f"marks {key}, which fails Job {limit.job}"
         self.state.mark(pod)
         self._marked.add(pod)
         return ""
@@ -222,12 +228,11 @@ class _Run:
         status = framework_for(cluster, pod).filter_node(state, pod, node)
         if not status.ok:
             return f"{where}: {status.plugin}: {', '.join(status.reasons)}"
-        if not nodes_for_member(cluster, state, pod)[node]:
-            return f"{where}, where its pod group does not take it"
+        if refusal := self._rules.refusal(state, pod, node, self._moving.nodes_except(self._closed)):
+            return f"{where}, where {refusal}"
         apply_moves(cluster, state, [Bind(pod, node)])
         del self._left[pod]
-        for budget in charged(cluster, old):
-            self._taken[budget.key] -= 1
+        self._below_quorum |= self._rules.below_quorum(state, [pod])
         return ""
 
     def _admit(self, pod: int, node: int, where: str) -> str:

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Final, cast
 from ....framework.vocabulary import names
 from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.leaving import without_pods
+from ....models.lifecycle.node_factory import cordoned
+from ....models.lifecycle.owners import with_spec
 from ....models.tiers import scheduled
 from ....solver.api import solve_round
 
@@ -55,7 +57,9 @@ def places(
     # What all replacements have to have is a place: the tiers below that say nothing here.
     levels = len({cluster.pods[i].priority for i in pods})
     options = replace(options, tiers=levels)
-    plan = _solved(moving, round_of(moving, state, pods, closed), options, progress)
+    lowest = min((cluster.pods[i].priority for i in pods), default=0)
+    reserved = {i for i in moving.rules.nominees if cluster.pods[i].priority >= lowest}
+    plan = _solved(moving, round_of(moving, state, pods, closed, reserved), options, progress)
     where = plan.placed()
     old = {cluster.pods[moving.replaced_by(i)].key: i for i in pods}
     order = [step.bind for step in plan.steps if step.bind is not None]
@@ -115,8 +119,13 @@ def _has_hard_defaults(cluster: Cluster) -> bool:
     )
 
 
-def round_of(moving: Moving, state: State, pods: Iterable[int], closed: Collection[int]) -> Snapshot:
-    """Return the round: pods that stand in a state, without those that leave, and what replaces these."""
+def round_of(
+    moving: Moving, state: State, pods: Iterable[int], closed: Collection[int], reserved: Collection[int] = ()
+) -> Snapshot:
+    """Return the round: pods that stand in a state, without those that leave, and what replaces these.
+
+    The nominated pods in `reserved` are put on their nodes.
+    """
     cluster = moving.cluster
     leaving = frozenset(pods)
     node_names = cluster.node_names
@@ -129,7 +138,9 @@ def round_of(moving: Moving, state: State, pods: Iterable[int], closed: Collecti
             continue
         node = int(state.node_of[i])
         if i in wanted:
-            found.append(pod)
+            found.append(moving.rules.spread.strict.get(i, pod))
+        elif i in reserved:
+            found.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
         elif i in leaving or node < 0:
             gone.add(pod.key)
             found.append(pod)
@@ -142,7 +153,9 @@ def round_of(moving: Moving, state: State, pods: Iterable[int], closed: Collecti
     snapshot = replace(
         cluster.snapshot,
         pods=tuple(found),
-        nodes=tuple(_without_places(node) if node.name in shut else node for node in cluster.snapshot.nodes),
+        nodes=tuple(
+            _without_places(cordoned(node)) if node.name in shut else node for node in cluster.snapshot.nodes
+        ),
         limits=_NO_EVICTIONS,
         asked=(),
     )
@@ -150,7 +163,7 @@ def round_of(moving: Moving, state: State, pods: Iterable[int], closed: Collecti
 
 
 def _without_places(node: Node) -> Node:
-    """Return a node that is still a domain and has what stands there, and takes no more pods."""
+    """Return a node that keeps its pods and takes no more."""
     offered = {**node.status.allocatable, "pods": Fraction(0)}
     return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
 

@@ -7,23 +7,22 @@ one, proves that there is none, or gives up at its limit. Source: docs/model.md,
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.cycle.runtime import framework_for
-from ....framework.measures.group_rules import nodes_for_member
-from ....framework.rules.eviction_budgets import charged
+from ....framework.rules.eviction_budgets import never_evictable
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.depth_first import Verdict, depth_first
 from ....solver.plans.apply import apply_moves
 from .batches import Batches, leave
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
     from ....framework.state.moves import Change, Move
     from ....framework.state.state import State
+    from ....framework.vocabulary.arrays import Bools
     from .moving import Moving
 
 _EFFORT: Final = 2_000
@@ -51,7 +50,14 @@ class Ordered:
     proven: bool = False
 
 
-def sequence(moving: Moving, state: State, targets: Mapping[int, int], *, effort: int = _EFFORT) -> Ordered:
+def sequence(
+    moving: Moving,
+    state: State,
+    targets: Mapping[int, int],
+    *,
+    effort: int = _EFFORT,
+    closed: Collection[int] = (),
+) -> Ordered:
     """Find an order of moves.
 
     Parameters
@@ -63,22 +69,25 @@ def sequence(moving: Moving, state: State, targets: Mapping[int, int], *, effort
         preferably moved.
     effort : int
         States that the depth-first search looks at before it gives up.
+    closed : collection of int
+        Cordoned nodes.
     """
-    for pod in targets:
-        if any(budget.allowed < 1 for budget in charged(moving.cluster, pod)):
-            return Ordered(None, state, proven=True)
+    if never_evictable(moving.cluster, moving.replacement).keys() & targets.keys():
+        return Ordered(None, state, proven=True)
+    uncordoned = moving.nodes_except(closed)
+    target_of = {moving.replaced_by(pod): node for pod, node in targets.items()}
 
-    def target(now: State, new: int, old: int) -> int:
-        node = targets[old]
-        return node if fits(moving, now, new, node) else -1
+    def target(now: State, new: int, allowed: Bools) -> int:
+        node = target_of[new]
+        return node if allowed[node] and fits(moving, now, new, node, uncordoned) else -1
 
-    batches = Batches(moving, state.copy(), target)
+    batches = Batches(moving, state.copy(), target, uncordoned)
     if not batches.run(targets):
         return Ordered(tuple(batches.changes), batches.state)
     if len(targets) > _MOST_SEARCHED:
         return Ordered(None, state)
     found = depth_first(
-        _FixedTargets(moving, targets), _Position(state, frozenset(), frozenset(targets)), effort
+        _FixedTargets(moving, targets, uncordoned), _Position(state, frozenset(), frozenset(targets)), effort
     )
     if found.verdict is not Verdict.FOUND:
         return Ordered(None, state, proven=found.verdict is Verdict.NONE_EXISTS)
@@ -87,10 +96,10 @@ def sequence(moving: Moving, state: State, targets: Mapping[int, int], *, effort
     )
 
 
-def fits(moving: Moving, state: State, pod: int, node: int) -> bool:
-    """Whether a pod may be bound to a node now, by every filter and by the rules of its group."""
+def fits(moving: Moving, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> bool:
+    """Whether a pod may be bound to a node now, by every filter and by the move rules."""
     status = framework_for(moving.cluster, pod).filter_node(state, pod, node)
-    return status.ok and bool(nodes_for_member(moving.cluster, state, pod)[node])
+    return status.ok and not moving.rules.refusal(state, pod, node, uncordoned)
 
 
 def applied(state: State, moves: Iterable[Move]) -> State:
@@ -101,12 +110,11 @@ def applied(state: State, moves: Iterable[Move]) -> State:
 
 
 def evictions(
-    state: State, pods: Iterable[int], away: Iterable[int]
+    moving: Moving, state: State, pods: Iterable[int]
 ) -> Iterator[tuple[int, Sequence[Change], State]]:
-    """Yield each eviction that the budgets allow while the pods `away` have no replacement yet."""
-    taken = Counter(budget.key for pod in away for budget in charged(state.cluster, pod))
+    """Yield each eviction that budgets and Jobs allow now."""
     for pod in pods:
-        if all(taken[budget.key] < budget.allowed for budget in charged(state.cluster, pod)):
+        if moving.rules.allowances.permit(state, pod):
             after = state.copy()
             yield pod, leave(after, pod), after
 
@@ -117,6 +125,7 @@ class _Position(NamedTuple):
     state: State
     away: frozenset[int]
     todo: frozenset[int]
+    below_quorum: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -125,17 +134,21 @@ class _FixedTargets:
 
     moving: Moving
     targets: Mapping[int, int]
+    uncordoned: Bools
 
     def is_goal(self, at: _Position) -> bool:
-        return not at.away and not at.todo
+        return not (at.away or at.todo or at.below_quorum)
 
     def key(self, at: _Position) -> Hashable:
-        return at.away, at.todo
+        return at.away, at.todo, at.below_quorum
 
     def successors(self, at: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         for pod, node in self.targets.items():
             bind = Bind(self.moving.replaced_by(pod), node)
-            if pod in at.away and fits(self.moving, at.state, bind.pod, node):
-                yield [bind], _Position(applied(at.state, [bind]), at.away - {pod}, at.todo)
-        for pod, steps, after in evictions(at.state, (p for p in self.targets if p in at.todo), at.away):
+            if pod in at.away and fits(self.moving, at.state, bind.pod, node, self.uncordoned):
+                after = applied(at.state, [bind])
+                short = self.moving.rules.below_quorum(after, {*at.below_quorum, bind.pod})
+                yield [bind], _Position(after, at.away - {pod}, at.todo, short)
+        evictable = (p for p in self.targets if p in at.todo and not at.below_quorum)
+        for pod, steps, after in evictions(self.moving, at.state, evictable):
             yield steps, _Position(after, at.away | {pod}, at.todo - {pod})

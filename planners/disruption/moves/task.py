@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
+from ....framework.build import build_cluster
 from ....framework.rules.supported import require_supported
 from ....framework.state.moves import Leave
 from ....framework.state.state import State
+from ....models.lifecycle.node_factory import CORDON_TAINT, cordoned
 from ....models.moves import MoveOptions
-from .moving import moving
+from .moving import moving_in
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -18,8 +21,6 @@ if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from .moving import Moving
-
-_TAINT: Final = "node.kubernetes.io/unschedulable"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -76,6 +77,17 @@ class Task:
         cluster = self.moving.cluster
         return tuple(Leave(i) for i in cluster.bound if cluster.pods[i].terminating)
 
+    def gangs_elsewhere(self) -> list[list[int]]:
+        """Return the running members on other nodes, for each gang that has members on the drained ones."""
+        cluster, nodes = self.moving.cluster, set(self.nodes)
+        members: dict[tuple[int, bool], list[int]] = defaultdict(list)
+        for i, cohort in self.moving.rules.cohort.items():
+            if (node := cluster.pods[i].initial_node) >= 0 and not cluster.pods[i].terminating:
+                members[cohort, node in nodes].append(i)
+        return [
+            pods for (cohort, drained), pods in members.items() if not drained and (cohort, True) in members
+        ]
+
     def start(self) -> State:
         """Return the state of the input, after the first steps."""
         state = State.initial(self.moving.cluster)
@@ -94,9 +106,13 @@ class Task:
 
 
 def task_of(
-    snapshot: Snapshot, nodes: Collection[str], options: DrainOptions, watch: ProgressListener
+    snapshot: Snapshot,
+    nodes: Collection[str],
+    options: DrainOptions,
+    watch: ProgressListener,
+    companions: Collection[str] = (),
 ) -> Task:
-    """Number a drain.
+    """Number a drain; `companions` are gang members on other nodes that move too.
 
     Raises
     ------
@@ -107,10 +123,19 @@ def task_of(
     shut: frozenset[str] = frozenset()
     if options.rolling:
         shut = frozenset(node.name for node in snapshot.nodes if node.name in names and _is_cordoned(node))
-        snapshot = replace(
-            snapshot, nodes=tuple(_back(node) if node.name in shut else node for node in snapshot.nodes)
-        )
-    numbered = moving(snapshot, options.moves, lambda pod, node: node in names, watch)
+    # The move rules track the cordons of a rolling drain, which come and go.
+    changed = (
+        cordoned(node, on=not options.rolling) if node.name in names else node for node in snapshot.nodes
+    )
+    before = build_cluster(replace(snapshot, nodes=tuple(changed)), watch)
+    numbered = moving_in(
+        before,
+        options.moves,
+        lambda pod, node: node in names or pod in companions,
+        watch,
+        drain=True,
+        rolling=bool(options.rolling),
+    )
     cluster = numbered.cluster
     require_supported(cluster)
     return Task(
@@ -122,11 +147,4 @@ def task_of(
 
 
 def _is_cordoned(node: Node) -> bool:
-    return node.spec.unschedulable or any(taint.key == _TAINT for taint in node.spec.taints)
-
-
-def _back(node: Node) -> Node:
-    """Return a node as it comes back: schedulable."""
-    taints = tuple(taint for taint in node.spec.taints if taint.key != _TAINT)
-    spec = node.spec.model_copy(update={"unschedulable": False, "taints": taints})
-    return node.model_copy(update={"spec": spec})
+    return node.spec.unschedulable or any(taint.key == CORDON_TAINT.key for taint in node.spec.taints)

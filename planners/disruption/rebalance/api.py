@@ -10,18 +10,20 @@ from ....framework.runs.packing import tightest
 from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import ProgressListener, unwatched
-from ....models.results.rebalance import FrontPoint, Rebalance, Unmovable
+from ....models.results.rebalance import FrontPoint, Protected, Rebalance, Unmovable
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
+from ..moves.assumptions import of_moves
 from .decoding import in_batches, outcome_of
 from .document import rebalancing, tiers_of
 from .front import front
 from .making_room import room_made
 from .round import MoveRound, MoveWishes, move_round
 from .search import MoveSearch
+from .soft_constraints import with_soft_constraints
 from .starts import one_at_a_time
 from .value import value_of
 
@@ -112,6 +114,8 @@ def rebalance(
         )
 
     def words() -> Rebalance:
+        until = Deadline(start if interrupted else start + options.time_limit)
+        plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, until)
         return Rebalance(
             instance=snapshot.name,
             goal=wishes.goal,
@@ -119,10 +123,12 @@ def rebalance(
             price_unit=round_.price_unit,
             movable=len(round_.mobility.successors),
             unmovable=tuple(_unmovable(round_)),
-            optimal=rebalancing(round_, in_batches(problem, best), tiers_of(value, bounds), watch),
+            optimal=rebalancing(round_, plan, tiers_of(value, bounds), watch),
+            protected=tuple(Protected(node=node, reason=why) for node, why in round_.protected.items()),
             rule=RULES[wishes.goal],
             heuristic=rebalancing(round_, rule, tiers_of(_valued(problem, rule, options)), watch),
             front=points,
+            assumptions=tuple(of_moves(snapshot, round_.moving, admit=round_.mobility.admits)),
             stats=Stats(
                 variables=state.size[0],
                 constraints=state.size[1],

@@ -14,6 +14,8 @@ from ....solver.ordering.decoding import counted
 from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
+from ..moves.moving import Moving
+from ..moves.replay import follow
 from .assignment import Relocations, overlaps, relocations
 from .exhaustive_order import ExhaustiveOrder
 from .order import greedy_order
@@ -69,9 +71,16 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     counts, _ = counted(problem, outcome)
     wanted = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
     order = greedy_order(problem, wanted)
-    if not order.done or batches(order.moves) >= batches(outcome.moves):
+    if not order.done or batches(order.moves) >= batches(outcome.moves) or not replays(problem, order.moves):
         return outcome
     return outcome_of(problem, order.moves)[0]
+
+
+def replays(problem: Problem, moves: Sequence[Move]) -> bool:
+    """Whether a plan passes the replay."""
+    mobility = problem.mobility
+    assert mobility is not None
+    return not follow(Moving.of(mobility.rules), moves, admit=mobility.admits).fault
 
 
 def batches(moves: Sequence[Move]) -> int:
@@ -119,6 +128,12 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
         index
         for index, victims in leavers_of(problem).items()
         if any(solution.leaving.get(v.index) for v in victims)
+    }
+    assert problem.mobility is not None
+    rules = problem.mobility.rules
+    cohorts = {rules.cohort.get(problem.classes[index].pod) for index in used} - {None}
+    used |= {
+        c.index for c in problem.classes if c.pod in rules.nominees or rules.cohort.get(c.pod) in cohorts
     }
     classes = frozenset(used)
     relations = relations_of(problem)

@@ -7,7 +7,6 @@ from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.moves import leavers_of
-from ....framework.measures.group_rules import nodes_for_member
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
@@ -16,7 +15,7 @@ from ....solver.plans.apply import apply_moves, fits
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
 
-    from ....encoders.problem import Problem, VictimClass
+    from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....solver.deadline import Deadline
@@ -49,9 +48,9 @@ class ExhaustiveOrder:
         self._waiting = {c.index: [i for i in reversed(c.pods) if i not in never] for c in problem.classes}
         self._away: dict[int, list[int]] = {c.index: [] for c in problem.classes}
         self._places = Counter(wanted.counts)
-        self._allowed = list(problem.mobility.allowed)
+        self._rules = problem.mobility.rules
+        self._below_quorum: frozenset[int] = frozenset()
         self._origin = {successors[v]: v for v in wanted.leaving}
-        self._victim_of = class_of
         relations = relations_of(problem)
         self._related = relations.component_of_victim
         self._alike = all(
@@ -72,21 +71,25 @@ class ExhaustiveOrder:
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod has moved."""
-        return not any(any(todo.values()) for todo in (self._leaving, self._marked, self._places))
+        return not self._below_quorum and not any(
+            any(todo.values()) for todo in (self._leaving, self._marked, self._places)
+        )
 
     def key(self, state: State) -> Hashable:
         """Identify a state up to equivalent pods."""
         pods = (*self._leaving.values(), *self._marked.values())
-        return tuple(map(len, pods)), tuple(self._places.values()), state.bindings()
+        return tuple(map(len, pods)), tuple(self._places.values()), state.bindings(), self._below_quorum
 
     def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Try bindings first, then evictions, then marking a pod as terminating."""
+        if self._below_quorum:
+            return self._binds(state)
         return chain(self._binds(state), self._evictions(state), self._marks(state))
 
     def _passes(self, state: State, pod: int, node: int) -> bool:
-        """Whether a pod passes every filter, and its group takes it back."""
+        """Whether a pod passes every filter, and a replacement the move rules."""
         return fits(self._cluster, state, pod, node) and (
-            pod not in self._origin or bool(nodes_for_member(self._cluster, state, pod)[node])
+            pod not in self._origin or not self._rules.refusal(state, pod, node)
         )
 
     def _candidate(self, index: int, node: int) -> int | None:
@@ -116,9 +119,10 @@ class ExhaustiveOrder:
             apply_moves(self._cluster, state, [Bind(pod, node)])
             self._places[index, node] -= 1
             queue.remove(pod)
-            self._charge(origin, 1)
+            before = self._below_quorum
+            self._below_quorum = self._rules.below_quorum(state, before if origin is None else {*before, pod})
             yield [Bind(pod, node)], state
-            self._charge(origin, -1)
+            self._below_quorum = before
             queue.append(pod)
             self._places[index, node] += 1
             state.take_back(pod)
@@ -126,33 +130,22 @@ class ExhaustiveOrder:
     def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
         for source, marked in ((self._marked, True), (self._leaving, False)):
             for v, pods in source.items():
-                if not pods or not (marked or self._may_leave(self._problem.victims[v])):
+                if not pods or not (marked or self._rules.allowances.permit(state, pods[-1])):
                     continue
                 after, pod, away = state.copy(), pods.pop(), self._away[self._class_of[v]]
                 steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
-                self._charge(None if marked else pod, -1)
                 away.append(self._successors[pod])
                 yield steps, after
                 away.remove(self._successors[pod])
-                self._charge(None if marked else pod, 1)
                 pods.append(pod)
 
     def _marks(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """A terminating pod still satisfies affinity, but spread constraints no longer count it."""
         for v, pods in self._leaving.items():
-            if pods and v in self._related and self._may_leave(self._problem.victims[v]):
+            if pods and v in self._related and self._rules.allowances.permit(state, pods[-1]):
                 self._marked[v].append(pod := pods.pop())
                 state.mark(pod)
-                self._charge(pod, -1)
                 yield [Mark(pod)], state
-                self._charge(pod, 1)
                 state.unmark(pod)
                 pods.append(self._marked[v].pop())
-
-    def _charge(self, victim: int | None, change: int) -> None:
-        for b in () if victim is None else self._victim_of[victim].charges:
-            self._allowed[b] += change
-
-    def _may_leave(self, victim: VictimClass) -> bool:
-        return all(self._allowed[b] > 0 for b in victim.charges)

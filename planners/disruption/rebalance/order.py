@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections import Counter, deque
 from typing import TYPE_CHECKING
 
-from ....framework.measures.group_rules import nodes_for_member
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.components import relations_of
 from ....solver.plans.apply import apply_moves, fits
@@ -38,8 +37,8 @@ class MoveOrder:
         (class, node) -> how many are still to come.
     away : dict
         Class -> successors of pods that left, not bound yet.
-    room : list of int
-        How many more pods each budget lets be away.
+    below_quorum : frozenset of int
+        Bound replacements whose gang is not complete yet.
     """
 
     def __init__(self, problem: Problem, wanted: Relocations) -> None:
@@ -51,7 +50,8 @@ class MoveOrder:
         self.state = problem.state.copy()
         self.moves: list[Move] = []
         self.clean = 0
-        self.room = list(problem.mobility.allowed)
+        self.rules = problem.mobility.rules
+        self.below_quorum: frozenset[int] = frozenset()
         self.here = dict.fromkeys(wanted.leaving)
         self.places = Counter(wanted.counts)
         self.away: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
@@ -67,15 +67,15 @@ class MoveOrder:
     @property
     def done(self) -> bool:
         """Whether everybody is where they are to be."""
-        return not self.here and not self.places and not self._out
+        return not (self.here or self.places or self._out or self.below_quorum)
 
     def index_of(self, victim: int) -> int:
         """Return the class of a running pod's successor."""
         return self.class_of[self.successors[victim]]
 
     def may_leave(self, pod: int) -> bool:
-        """Whether the budgets of a pod let it be away now."""
-        return all(self.room[b] > 0 for b in self.victim_class[pod].charges)
+        """Whether a pod may be evicted now."""
+        return not self.below_quorum and self.rules.allowances.permit(self.state, pod)
 
     def leave(self, pod: int) -> None:
         """Mark a pod and let it leave: its controller makes it anew."""
@@ -83,7 +83,6 @@ class MoveOrder:
         self.state.remove(pod)
         self.moves += [Mark(pod), Leave(pod)]
         del self.here[pod]
-        self._charge(pod, -1)
         index = self.index_of(pod)
         self.away[index].append(self.successors[pod])
         self._due[index] -= 1
@@ -100,9 +99,9 @@ class MoveOrder:
         return waiting[0] if waiting and spare > 0 else None
 
     def passes(self, pod: int, node: int) -> bool:
-        """Whether a pod passes every filter on a node now, and its group takes it back."""
+        """Whether a pod passes every filter on a node now, and a replacement the move rules."""
         return fits(self.cluster, self.state, pod, node) and (
-            pod not in self._origin or bool(nodes_for_member(self.cluster, self.state, pod)[node])
+            pod not in self._origin or not self.rules.refusal(self.state, pod, node)
         )
 
     def bind(self, pod: int, node: int) -> None:
@@ -118,15 +117,12 @@ class MoveOrder:
         if pod in self._origin:
             self.away[index].remove(pod)
             self._out -= 1
-            self._charge(self._origin[pod], 1)
+            self.below_quorum |= {pod}
         else:
             self.waiting[index].remove(pod)
-        if not self._out:
+        self.below_quorum = self.rules.below_quorum(self.state, self.below_quorum)
+        if not self._out and not self.below_quorum:
             self.clean = len(self.moves)
-
-    def _charge(self, pod: int, change: int) -> None:
-        for b in self.victim_class[pod].charges:
-            self.room[b] += change
 
 
 def greedy_order(problem: Problem, wanted: Relocations, *, in_batches: bool = True) -> MoveOrder:
@@ -148,7 +144,10 @@ class _Rule:
         self._on_node: dict[int, list[tuple[int, int]]] = {}
         self._of_class: dict[int, list[tuple[int, int]]] = {}
         self._in_component: dict[int, list[tuple[int, int]]] = {}
+        self._in_cohort: dict[int, list[tuple[int, int]]] = {}
         for place in order.places:
+            if (cohort := order.rules.cohort.get(order.problem.classes[place[0]].pod)) is not None:
+                self._in_cohort.setdefault(cohort, []).append(place)
             self._on_node.setdefault(place[1], []).append(place)
             self._of_class.setdefault(place[0], []).append(place)
             component = self._relations.component_of_class.get(place[0])
@@ -159,6 +158,10 @@ class _Rule:
         """Go on until everybody is in place, or nothing moves."""
         order = self._order
         while True:
+            # Any eviction can unblock a gang, or the pods that share a volume.
+            self._stale.update(
+                place for places in self._in_cohort.values() for place in places if order.away[place[0]]
+            )
             self._bind_all()
             if order.done or not order.here or not self._let_leave():
                 return order
@@ -180,10 +183,31 @@ class _Rule:
             for index, node in trying:
                 while (index, node) in order.places:
                     pod = order.candidate(index, node)
-                    if pod is None or not order.passes(pod, node):
+                    if pod is None or not order.passes(pod, node) or not self._completes_gang(pod, node):
                         break
                     order.bind(pod, node)
                     self._changed(node, relations.component_of_class.get(index))
+
+    def _completes_gang(self, pod: int, node: int) -> bool:
+        """Whether a replacement's gang reaches its quorum without another eviction."""
+        order, rules, state = self._order, self._order.rules, self._order.state
+        if order.below_quorum & {i for group in rules.groups_of(pod) for i in group.members}:
+            return True
+        if not rules.groups_of(pod) or pod not in order.away[order.class_of[pod]]:
+            return True
+        places = Counter({place: order.places[place] for place in self._in_cohort[rules.cohort[pod]]})
+        places[order.class_of[pod], node] -= 1
+        placed = [pod]
+        apply_moves(order.cluster, state, [Bind(pod, node)])
+        for index, target in places.elements():
+            other = next((i for i in (*order.away[index], *order.waiting[index]) if i not in placed), None)
+            if other is not None and order.passes(other, target):
+                apply_moves(order.cluster, state, [Bind(other, target)])
+                placed.append(other)
+        complete = not rules.below_quorum(state, [pod])
+        for i in reversed(placed):
+            state.take_back(i)
+        return complete
 
     def _carries(self, index: int) -> bool:
         return self._relations.carries(self._order.problem.classes[index])

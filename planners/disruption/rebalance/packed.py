@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.runs.packing import pack, tightest
-from ....framework.state.moves import Bind
+from ....framework.runs.packing import tightest
 from ....solver.plans.apply import apply_moves
 from .assignment import Relocations
 from .order import greedy_order
-from .starts import emptied
+from .starts import emptied, rebound
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -107,13 +106,13 @@ def _finished(problem: Problem, order: MoveOrder, nodes: Bools) -> tuple[Move, .
     mobility = problem.mobility
     assert mobility is not None
     moves, state = list(order.moves), order.state.copy()
-    for pod, node in pack(state, (i for pods in order.away.values() for i in pods), tightest, nodes):
-        if node < 0:
-            moves = order.moves[: order.clean]
-            state = problem.state.copy()
-            apply_moves(problem.cluster, state, moves)
-            break
-        moves.append(Bind(pod, node))
+    away = [i for i, new in mobility.successors.items() if state.node_of[i] < 0 and state.node_of[new] < 0]
+    binds = rebound(problem, state, away, nodes, tightest)
+    moves += binds
+    if len(binds) < len(away) or mobility.rules.below_quorum(state, order.below_quorum):
+        moves = order.moves[: order.clean]
+        state = problem.state.copy()
+        apply_moves(problem.cluster, state, moves)
     for node in np.flatnonzero(~nodes).tolist():
         pods = [i for i in mobility.successors if int(state.node_of[i]) == node]
         trial = state.copy()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from decimal import Decimal, InvalidOperation
 from functools import cached_property
@@ -11,12 +12,14 @@ import numpy as np
 
 from ....encoders.mobility import Mobility
 from ....framework.build import build_cluster
-from ....framework.rules.eviction_budgets import charged, eviction_budgets
-from ....framework.rules.movable import WORDS
+from ....framework.rules.eviction_budgets import covering, never_evictable
+from ....framework.rules.movable import WORDS, why_not
+from ....framework.rules.protection import protected_nodes
 from ....framework.rules.supported import require_supported
 from ....framework.state.state import State
 from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
+from ....models.lifecycle.owners import with_spec
 from ....models.moves import MoveOptions
 from ....models.progress import ProgressListener, unwatched
 from ..moves.moving import Moving, moving_in
@@ -77,6 +80,8 @@ class MoveRound:
     staying : mapping
         Running pod that may not move -> why; those that belong to their node or are about to go are left out.
     price_unit : str or None
+    protected : mapping
+        Name of a node that is never freed -> why.
     """
 
     plain: Cluster
@@ -84,6 +89,7 @@ class MoveRound:
     mobility: Mobility
     staying: Mapping[int, str]
     price_unit: str | None = None
+    protected: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def cluster(self) -> Cluster:
@@ -107,40 +113,54 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
         Where a price is missing or is no number, or the round needs what is not supported.
     """
     prices, unit = _prices(snapshot.nodes, wishes)
-    if wishes.goal != "admit" and not wishes.waiting:
-        snapshot = replace(snapshot, pods=tuple(p for p in snapshot.pods if p.spec.node_name))
+    protected = protected_nodes(snapshot, wishes.options)
+    admits = wishes.goal == "admit" or wishes.waiting
+    if not admits:
+        # Nominated pods keep their reservation; a scheduler name without a profile keeps them unscheduled.
+        pods = (
+            pod if pod.spec.node_name else with_spec(pod, scheduler_name="")
+            for pod in snapshot.pods
+            if pod.spec.node_name or pod.status.nominated_node_name
+        )
+        snapshot = replace(snapshot, pods=tuple(pods))
     snapshot = replace(snapshot, limits=EvictionLimits(evictions=0))
     plain = build_cluster(snapshot, watch)
     require_supported(plain)
-    shut = _shut(plain)
+    shut = _shut(plain, wishes.options)
     moving = moving_in(plain, wishes.options, lambda pod, node: plain.pod_index[pod] not in shut, watch)
     blocking = moving.movable.blocking()
     staying = {i: WORDS[reason] for i, reason in blocking.items()}
     staying |= {i: words for i, words in shut.items() if i not in moving.movable.reasons}
     kept = np.zeros(plain.n_nodes, dtype=np.bool_)
     kept[[plain.pods[i].initial_node for i in staying]] = True
+    for i, node in () if admits else moving.rules.nominees.items():
+        protected.setdefault(plain.node_names[node], f"{plain.pods[i].key} is nominated to it")
+    kept[[plain.node_index[name] for name in protected]] = True
+    for limit in moving.rules.allowances.jobs.values():
+        for node, count in Counter(plain.pods[i].initial_node for i in limit.pods).items():
+            if count > limit.retries:
+                kept[node] = True
+                protected.setdefault(plain.node_names[node], f"evicting its pods would fail Job {limit.job}")
     mobility = Mobility(
         goal=wishes.goal,
         successors=moving.replacement,
-        charges={i: tuple(b.index for b in charged(plain, i)) for i in moving.replacement},
-        allowed=tuple(budget.allowed for budget in eviction_budgets(plain)),
+        charges={i: tuple(b.index for b in covering(plain, i)) for i in moving.replacement},
+        rules=moving.rules,
         kept=kept,
         prices=prices,
         most=wishes.most,
         memory=wishes.memory,
         waiting=wishes.waiting,
     )
-    return MoveRound(plain, moving, mobility, staying, unit)
+    return MoveRound(plain, moving, mobility, staying, unit, protected)
 
 
-def _shut(cluster: Cluster) -> dict[int, str]:
+def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
     """Return the running pods that a budget lets nobody evict, with the words for it."""
-    found = {}
-    for i in cluster.bound:
-        budget = next((b for b in charged(cluster, i) if b.allowed < 1), None)
-        if budget is not None:
-            found[i] = f"budget {budget.key} allows no disruption"
-    return found
+    pods = [i for i in cluster.bound if covering(cluster, i) and why_not(cluster, i, options) is None]
+    return {
+        i: f"budget {budget.key} allows no disruption" for i, budget in never_evictable(cluster, pods).items()
+    }
 
 
 def _prices(nodes: tuple[Node, ...], wishes: MoveWishes) -> tuple[Ints | None, str | None]:

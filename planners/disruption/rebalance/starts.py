@@ -6,13 +6,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.runs.packing import first, pack, tightest
+from ....framework.moves.placement import place_replacements
+from ....framework.runs.packing import choose_node, first, tightest
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.plans.apply import apply_moves
 from .value import free_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.runs.packing import NodeChoice
@@ -47,7 +48,7 @@ def one_at_a_time(
     for node, pods in candidates(problem):
         if until is not None and until.expired:
             break
-        if node in taken or len(pods) > most:
+        if node in taken or len(pods) > most or mobility.at_floor(node, open_nodes):
             continue
         open_nodes[node] = False
         trial = state.copy()
@@ -101,7 +102,7 @@ def emptied(
     moves: list[Move] = []
     waiting = list(pods)
     while waiting:
-        batch = list(_batch(problem, waiting))
+        batch = mobility.rules.allowances.batch(state, waiting)
         if not batch:
             return None
         gone = set(batch)
@@ -110,24 +111,25 @@ def emptied(
             state.mark(i)
             state.remove(i)
             moves += [Mark(i), Leave(i)]
-        for pod, node in pack(state, (mobility.successors[i] for i in batch), choose, within):
-            if node < 0:
-                return None
-            moves.append(Bind(pod, node))
+        binds = rebound(problem, state, batch, within, choose)
+        if len(binds) < len(batch):
+            return None
+        moves += binds
     return moves
 
 
-def _batch(problem: Problem, pods: list[int]) -> Iterator[int]:
-    """Yield the pods that may be away together, the first ones first."""
+def rebound(
+    problem: Problem, state: State, evicted: Iterable[int], within: Bools, choose: NodeChoice
+) -> list[Bind]:
+    """Bind the replacements of evicted pods as far as the move rules allow; the state is changed."""
     mobility = problem.mobility
     assert mobility is not None
-    room = list(mobility.allowed)
-    for i in pods:
-        charged = mobility.charges[i]
-        if all(room[b] > 0 for b in charged):
-            for b in charged:
-                room[b] -= 1
-            yield i
+
+    def pick(state: State, pod: int, allowed: Bools) -> int:
+        return choose_node(state, pod, choose, allowed & within, groups=False)
+
+    homes = {mobility.successors[i]: int(problem.state.node_of[i]) for i in evicted}
+    return place_replacements(mobility.rules, state, homes, pick)
 
 
 def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -13,7 +13,7 @@ from ....solver.plans.objective import end_state
 from ....solver.plans.outcome import Outcome
 from ....solver.search.incumbent import Incumbent
 from ....solver.search.state import Decoded, SearchState, decisions
-from .decoding import decode
+from .decoding import decode, replays
 from .packing import Packing
 from .sums import MoveSums
 from .value import value_of, waiting_levels
@@ -72,10 +72,12 @@ class MoveState(SearchState):
         return most.get(name, most_points(cluster) if name == tiers.SCORES else 0)
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Value a plan whose steps pass, and keep it if it is the best so far."""
+        """Value a plan, and keep it if it is the best so far and passes the replay."""
         end = end_state(self.problem.cluster, outcome) if end is None else end
         value = self._value(outcome, end)
-        self.incumbent.offer(outcome, value)
+        if value.guarded and value.costs < self.incumbent.valuation.costs:
+            value = replace(value, guarded=replays(self.problem, outcome.moves))
+            self.incumbent.offer(outcome, value)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:

@@ -32,6 +32,7 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
+from ....encoders.move_rules import add_floors
 from ....encoders.moves import leavers_of, waiting
 from ....encoders.terms import Goal, Terms
 from ....framework.vocabulary import names
@@ -152,6 +153,10 @@ class MoveSums(Sums):
             here[v.node] += v.size
         for node in np.flatnonzero(~kept).tolist():
             self.free[node] = self.model.new_bool_var(f"free[{node}]")
+        add_floors(self.model, mobility, self.free)
+        for limit in mobility.retry_limits:
+            homes = problem.state.node_of[limit.pods].tolist()
+            self.model.add(sum(self.free[n] for n in homes if n in self.free) <= limit.retries)
         room = self.room
         for inside, load in self._sets():
             for free, taken in zip(room, load, strict=True):

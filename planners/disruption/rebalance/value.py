@@ -52,11 +52,14 @@ def value_of(
 def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     """Return the nodes on which nobody stands in the end who could go elsewhere; bool[N]."""
     movers = {*mobility.successors, *mobility.successors.values()}
-    if mobility.waiting:
+    if mobility.admits:
         movers.update(cluster.pending)
     there = {int(end.node_of[i]) for i in movers} - {-1}
     free = ~mobility.kept
     free[list(there)] = False
+    prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
+    for nodes, most in mobility.floors:  # the cheapest empty nodes make up a group's minimum
+        free[sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))[most:]] = False
     return np.asarray(free)
 
 

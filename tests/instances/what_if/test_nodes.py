@@ -120,6 +120,10 @@ def test_a_copy_has_all_but_pods_and_what_passes(source):
     first = found.snapshot.nodes[-2]
     assert first.metadata.labels == {
         "kubernetes.io/hostname": "n1-new-1",
+        "kubernetes.io/os": "linux",
+        "kubernetes.io/arch": "amd64",
+        "beta.kubernetes.io/os": "linux",
+        "beta.kubernetes.io/arch": "amd64",
         "topology.kubernetes.io/zone": "a",
     }
     assert [taint.key for taint in first.spec.taints] == ["team"]
@@ -145,18 +149,6 @@ def test_a_new_name_is_a_free_one():
         cluster(node("n1"), node("n1-new-1")), {"addNodes": "like:n1"}, {"addNodes": "like:n1", "count": 2}
     )
     assert found.new_nodes == ("n1-new-2", "n1-new-3", "n1-new-4")
-
-
-@pytest.mark.parametrize(
-    "objects, notes",
-    [
-        pytest.param([], ("DaemonSet shop/agent is not in the input: new nodes have no pod of it",), id="no"),
-        pytest.param([workload("DaemonSet", "agent")], (), id="yes"),
-    ],
-)
-def test_a_daemon_set_that_is_known_by_its_pod_only_is_told(objects, notes):
-    before = cluster(node("n1"), pod("d", "n1", "DaemonSet/agent"), *objects)
-    assert changed(before, {"addNodes": "like:n1"}).notes == notes
 
 
 @pytest.mark.parametrize(

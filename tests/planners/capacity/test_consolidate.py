@@ -13,7 +13,7 @@ from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
-from kubestow.planners.capacity.consolidate.owned import owned_nodes
+from kubestow.planners.capacity.provision.owned import owned_nodes
 
 ONE = pod("p").label(app="x").req(cpu="1").owned()
 SEEDS = (0, 7, 12, 14, 15, 17, 23, 27, 29, 42, 50, 58, 59, 60, 64, 66)

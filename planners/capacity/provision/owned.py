@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.inputs.purchases import Catalogue
 from ....models.kubernetes.node import ZONE
+from ....models.lifecycle.node_factory import is_control_plane
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -27,7 +28,7 @@ _COMMON: Final = frozenset(
 def owned_nodes(snapshot: Snapshot, catalogue: Catalogue, group_label: str = "") -> dict[str, int]:
     """Return the nodes that are of an offer: name -> place of the offer.
 
-    A node is of an offer whose zone it is in, and
+    A worker node is of an offer whose zone it is in, and
 
     - with `group_label`, whose group's name is the value of that label;
     - else, where the template has an instance type, whose instance type, and capacity type if the node has
@@ -40,7 +41,7 @@ def owned_nodes(snapshot: Snapshot, catalogue: Catalogue, group_label: str = "")
     offers = sorted(enumerate(catalogue.offers), key=lambda item: (-len(_labels(item[1])), item[0]))
     for node in snapshot.nodes:
         for k, offer in offers:
-            if _is_of(node, offer, group_label):
+            if _is_of(node, offer, group_label) and not is_control_plane(node):
                 found[node.name] = k
                 break
     return found
@@ -78,9 +79,3 @@ def what_is_left(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogue:
         for each in catalogue.limits
     )
     return Catalogue(catalogue.offers, limits)
-
-
-def returnable(catalogue: Catalogue, owned: Mapping[str, int]) -> frozenset[str]:
-    """Return the nodes of groups that may become smaller: those without a least number."""
-    held = {limits.name for limits in catalogue.limits if limits.least}
-    return frozenset(name for name, k in owned.items() if catalogue.offers[k].group not in held)

@@ -1,0 +1,1 @@
+"""The rules for moving running pods, shared by every search and by the replay."""

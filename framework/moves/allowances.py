@@ -1,0 +1,90 @@
+"""How many more evictions PodDisruptionBudgets and Jobs allow, derived from a state alone."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...models.kubernetes.controllers import Job
+from ...models.lifecycle.jobs import retries_left
+from ...models.lifecycle.owners import Owners
+from ..rules.eviction_budgets import EvictionBudget, covering, eviction_budgets
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ..index.cluster import Cluster
+    from ..state.state import State
+    from ..vocabulary.arrays import Ints
+
+
+@dataclass(frozen=True)
+class RetryLimit:
+    """A Job's movable pods, and how many evictions it survives."""
+
+    job: str
+    pods: list[int]
+    retries: int
+
+
+class Allowances:
+    """The budgets and Job retries of the pods in `replacement`. A bound replacement counts as healthy."""
+
+    def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
+        self._cluster = cluster
+        self.jobs: dict[str, RetryLimit] = {}
+        self.job_of: dict[int, RetryLimit] = {}
+        self.unhealthy: set[int] = set()
+        self._healthy_before: Counter[int] = Counter()
+        counted: dict[int, list[int]] = defaultdict(list)
+        owners = Owners(cluster.snapshot)
+        for old, new in replacement.items():
+            for budget in covering(cluster, old):
+                if budget.is_healthy(cluster, old):
+                    counted[budget.index].append(old)
+                    self._healthy_before[budget.index] += 1
+                else:
+                    self.unhealthy.add(old)
+            for budget in covering(cluster, new):
+                counted[budget.index].append(new)
+            pod = cluster.pods[old].pod
+            if isinstance(job := owners.of(pod), Job) and (retries := retries_left(job, pod)) is not None:
+                limit = self.jobs.setdefault(job.key, RetryLimit(job.key, [], retries))
+                limit.pods.append(old)
+                self.job_of[old] = self.job_of[new] = limit
+        self._counted = [np.array(counted[b.index], dtype=np.int64) for b in eviction_budgets(cluster)]
+
+    def refusing_budget(self, state: State, pod: int) -> EvictionBudget | None:
+        """Return the budget that refuses a pod's eviction now."""
+        for budget in covering(self._cluster, pod):
+            gained = _alive(state, self._counted[budget.index]) - self._healthy_before[budget.index]
+            if budget.refuses(self._cluster, pod, gained):
+                return budget
+        return None
+
+    def permit(self, state: State, pod: int) -> bool:
+        """Whether a pod may be evicted now. Only the replay counts repeated evictions against a Job."""
+        limit = self.job_of.get(pod)
+        if limit and pod in limit.pods and len(limit.pods) - _alive(state, limit.pods) >= limit.retries:
+            return False
+        return self.refusing_budget(state, pod) is None
+
+    def batch(self, state: State, pods: Iterable[int]) -> list[int]:
+        """Return the pods that may be evicted together now, preferring the first."""
+        batch, marked = [], []
+        for pod in pods:
+            if self.permit(state, pod):
+                batch.append(pod)
+                if pod in self.job_of or covering(self._cluster, pod):
+                    state.mark(pod)
+                    marked.append(pod)
+        for pod in marked:
+            state.unmark(pod)
+        return batch
+
+
+def _alive(state: State, pods: Ints | list[int]) -> int:
+    return int(np.count_nonzero((state.node_of[pods] >= 0) & ~state.terminating[pods]))

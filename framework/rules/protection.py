@@ -1,0 +1,67 @@
+"""Pods and nodes that autoscalers leave alone.
+
+Sources: karpenter pkg/utils/pod/scheduling.go, pkg/controllers/state/statenode.go; cluster-autoscaler's FAQ.
+"""
+
+from __future__ import annotations
+
+from itertools import product
+from typing import TYPE_CHECKING
+
+from ...models.kubernetes.annotations import (
+    DO_NOT_DISRUPT,
+    SAFE_LOCAL_VOLUMES,
+    SAFE_TO_EVICT,
+    SCALE_DOWN_DISABLED,
+)
+from ...models.kubernetes.base import parse_duration
+from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.lifecycle.node_factory import is_control_plane
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.volumes import Volume
+    from ...models.moves import MoveOptions
+    from ...models.snapshot import Snapshot
+
+
+def do_not_disrupt(pod: Pod, now: datetime) -> bool:
+    """Whether Karpenter's annotation protects a pod: always, or for a duration after its start."""
+    value, start = pod.metadata.annotations.get(DO_NOT_DISRUPT), pod.status.start_time
+    if value in (None, "true"):
+        return value == "true"
+    try:
+        seconds = parse_duration(value)
+    except ValueError:
+        return False
+    return seconds > 0 and (start is None or (now - start).total_seconds() < seconds)
+
+
+def local_data(pod: Pod) -> list[Volume]:
+    """Return the emptyDir and hostPath volumes that are neither in memory nor declared safe to lose."""
+    annotations = pod.metadata.annotations
+    if annotations.get(SAFE_TO_EVICT) == "true":
+        return []
+    safe = annotations.get(SAFE_LOCAL_VOLUMES, "").split(",")
+    return [
+        v
+        for v in pod.spec.volumes
+        if v.name not in safe and (v.host_path or (v.empty_dir and v.empty_dir.medium != "Memory"))
+    ]
+
+
+def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
+    """Return the nodes that are never removed, each with the reason."""
+    reasons = {}
+    if not options.ignore_annotations:
+        for pod in snapshot.pods:
+            active = not (pod.is_terminal or pod.is_terminating)
+            if do_not_disrupt(pod, snapshot.now) and active and (is_daemon(pod) or is_mirror(pod)):
+                reasons[pod.spec.node_name] = f"its pod {pod.key} is annotated {DO_NOT_DISRUPT}"
+        for node, key in product(snapshot.nodes, (SCALE_DOWN_DISABLED, DO_NOT_DISRUPT)):
+            if node.metadata.annotations.get(key) == "true":
+                reasons[node.name] = f"it is annotated {key}"
+    reasons |= {node.name: "it is a control-plane node" for node in snapshot.nodes if is_control_plane(node)}
+    return {node.name: reasons[node.name] for node in snapshot.nodes if node.name in reasons}

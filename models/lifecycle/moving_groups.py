@@ -1,0 +1,79 @@
+"""Restate pod groups so that their members can be replaced in another domain."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final, TypeVar
+
+from ..kubernetes.pod import Pod, PodResourceClaim
+from ..kubernetes.resource_api import ResourceClaim, ResourceClaimConsumerReference
+from ..kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..snapshot import Snapshot
+from .owners import with_spec
+
+_Group = TypeVar("_Group", PodGroup, CompositePodGroup)
+_MOST_CONSUMERS: Final = 256
+
+
+def with_movable_groups(snapshot: Snapshot) -> Snapshot:
+    """Drop disruptionMode, which the move rules enforce, and hand each group's claims to its members.
+
+    The scheduler deallocates a group's claim once no member is on a node (KEP-5729). A claim that is
+    reserved for the members themselves behaves the same, and the state already tracks that.
+    """
+    if not snapshot.pod_groups:
+        return snapshot
+    pods = {pod.key: pod for pod in snapshot.pods}
+    claims = {claim.key: claim for claim in snapshot.resource_claims}
+    members: dict[str, list[str]] = defaultdict(list)
+    if snapshot.feature_gates.known_to(snapshot.kube_version).enabled("DRAWorkloadResourceClaims"):
+        for pod in snapshot.pods:
+            if pod.spec.scheduling_group and not pod.is_terminal:
+                members[f"{pod.namespace}/{pod.spec.scheduling_group.pod_group_name}"].append(pod.key)
+    groups = []
+    for group in snapshot.pod_groups:
+        generated = {item.name: item.resource_claim_name for item in group.status.resource_claim_statuses}
+        kept = []
+        for entry in group.spec.resource_claims:
+            claim = claims.get(f"{group.namespace}/{entry.resource_claim_name or generated.get(entry.name)}")
+            users = [pods[key] for key in members[group.key] if entry in pods[key].spec.resource_claims]
+            running = [pod for pod in users if pod.spec.node_name]
+            if claim is None or not 0 < len(running) <= _MOST_CONSUMERS:
+                kept.append(entry)
+                continue
+            claims[claim.key] = _reserved_for(claim, group, running)
+            named = PodResourceClaim(name=entry.name, resource_claim_name=claim.name)
+            for pod in users:
+                pods[pod.key] = with_spec(
+                    pod,
+                    resource_claims=tuple(
+                        named if item == entry else item for item in pod.spec.resource_claims
+                    ),
+                )
+        groups.append(_restated(group, resource_claims=tuple(kept)))
+    return replace(
+        snapshot,
+        pods=tuple(pods.values()),
+        resource_claims=tuple(claims.values()),
+        pod_groups=tuple(groups),
+        composite_pod_groups=tuple(map(_restated, snapshot.composite_pod_groups)),
+    )
+
+
+def _restated(group: _Group, **fields: object) -> _Group:
+    return group.model_copy(
+        update={"spec": group.spec.model_copy(update={"disruption_mode": "single", **fields})}
+    )
+
+
+def _reserved_for(claim: ResourceClaim, group: PodGroup, pods: Iterable[Pod]) -> ResourceClaim:
+    others = (
+        item for item in claim.status.reserved_for if (item.resource, item.name) != ("podgroups", group.name)
+    )
+    own = (
+        ResourceClaimConsumerReference(resource="pods", name=pod.name, uid=pod.metadata.uid) for pod in pods
+    )
+    status = claim.status.model_copy(update={"reserved_for": tuple(dict.fromkeys((*others, *own)))})
+    return claim.model_copy(update={"status": status})

@@ -1,0 +1,118 @@
+"""The assumptions behind a planner's verdict. Each is listed only if the input gives it a subject."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..instances.parsing.objects import first_few
+from ..models.lifecycle.daemons import is_daemon
+from ..models.lifecycle.owners import Owners, owner_key
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterable, Iterator, Sequence
+
+    from ..models.inputs.changes import Changed
+    from ..models.inputs.purchases import Catalogue
+    from ..models.kubernetes.pod import Pod
+    from ..models.snapshot import Snapshot
+
+
+def about(text: str, names: Iterable[str]) -> Iterator[str]:
+    """Yield an assumption with its first few subjects, if it has any."""
+    if subjects := list(dict.fromkeys(names)):
+        yield f"{text}: {first_few(subjects)}"
+
+
+def workloads_of(pods: Iterable[Pod]) -> Iterator[str]:
+    """Name each pod's controller, or the pod if it has none."""
+    return (" ".join(owner_key(pod)).strip() or pod.key for pod in pods)
+
+
+def _criteria(pod: Pod) -> set[str]:
+    return {name for item in pod.spec.topology_spread_constraints for name in item.fallback_criteria}
+
+
+def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = True) -> Iterator[str]:
+    """Yield what is assumed about pods that are created or replaced."""
+    owners = Owners(snapshot)
+    running = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
+    runtimes = {None, "", *(item.name for item in snapshot.runtime_classes)}
+    seen = [pod for pod in pods if owner_key(pod) in running]
+    unseen = [pod for pod in pods if owner_key(pod) not in running]
+    rows = {
+        "new pods equal the old ones, as the input lacks their controller": (
+            pod for pod in seen if not owners.template(pod)
+        ),
+        "new pods get the current template and what admission added before": filter(owners.template, seen),
+        "no admission webhook changes or rejects the new pods": unseen,
+        "the runtime has no overhead or node selector, as the input lacks its class": (
+            pod for pod in unseen if pod.spec.runtime_class_name not in runtimes
+        ),
+        "a pod that fits nowhere falls back (NodeProvisioningFailed needs nodeProvisioningTimeout)"
+        if fall_back
+        else "no move relies on fallbackCriteria": filter(_criteria, pods),
+    }
+    for text, subjects in rows.items():
+        yield from about(text, workloads_of(subjects))
+
+
+def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
+    """Yield what is assumed about nodes that are added."""
+    yield "new nodes become ready with their template's allocatable resources and lose their startup taints"
+    running = {owner_key(pod)[1] for pod in snapshot.pods if is_daemon(pod) and pod.spec.node_name}
+    known = {item.key for item in snapshot.daemon_sets}
+    yield from about("DaemonSets without a running pod have their template's size", sorted(known - running))
+    yield from about(
+        "DaemonSets that the input lacks run on a new node only if they run on all similar nodes",
+        sorted(running - known),
+    )
+    if not known | running:
+        yield "new nodes run no DaemonSet, as the input has none"
+
+
+def of_purchase(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str]) -> Iterator[str]:
+    """Yield what is assumed about the offers."""
+    yield from of_new_nodes(snapshot)
+    yield from about(
+        "offers without a stock never sell out", (o.group for o in catalogue.offers if o.stock is None)
+    )
+    yield from about(
+        "nodes that match no group stay, and count toward no min or max",
+        (node.name for node in snapshot.nodes if node.name not in owned),
+    )
+
+
+def of_changes(before: Snapshot, changed: Changed) -> Iterator[str]:
+    """Yield what a what-if scenario assumes."""
+    created = {*changed.new_pods, *changed.made_again}
+    pods = [pod for pod in changed.snapshot.pods if pod.key in created]
+    yield from of_new_pods(before, pods)
+    yield from about(
+        "all pods are created at once, whatever podManagementPolicy says",
+        workloads_of(pod for pod in pods if owner_key(pod)[0] == "StatefulSet"),
+    )
+    if changed.new_nodes:
+        yield from of_new_nodes(changed.snapshot)
+    yield from about("the Node objects are deleted, and their pods with them", changed.lost_nodes)
+    if changed.unreachable:
+        yield "every tolerationSeconds has run out, and the node controller does not throttle evictions"
+        yield from about(
+            "volumes detach from the unreachable nodes",
+            (pod.key for pod in pods if any(v.persistent_volume_claim for v in pod.spec.volumes)),
+        )
+
+
+def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
+    """Yield what a count of copies assumes."""
+    yield f"no node is added, and no running pod {'moves' if evict else 'moves or is preempted'}"
+    yield from of_new_pods(snapshot, [pod])
+    if not any(item.namespace == pod.namespace for item in snapshot.resource_quotas):
+        yield f"namespace {pod.namespace} has no ResourceQuota, as the input has none"
+    yield from about(
+        "copies on different nodes can share a claim",
+        (
+            v.persistent_volume_claim.claim_name
+            for v in pod.spec.volumes
+            if v.persistent_volume_claim and owner_key(pod)[0] != "StatefulSet"
+        ),
+    )

@@ -1,0 +1,75 @@
+"""The assumptions behind a verdict on moves."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....framework.rules.eviction_budgets import covering
+from ....framework.rules.protection import protected_nodes
+from ....models.lifecycle.owners import Owners, owner_key
+from ...assumptions import about, of_new_pods, workloads_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....models.snapshot import Snapshot
+    from .moving import Moving
+    from .task import Task
+
+
+def of_moves(
+    snapshot: Snapshot, moving: Moving, *, drain: bool = False, admit: bool = False
+) -> Iterator[str]:
+    """Yield what is assumed about the pods that may move, and the cluster around them."""
+    cluster, allowances, owners = moving.cluster, moving.rules.allowances, Owners(snapshot)
+    pods = [cluster.pods[i].pod for i in moving.replacement]
+    yield from about(
+        "unmovable pods are not forced out",
+        (cluster.pods[i].key for i in moving.movable.blocking() if not drain),
+    )
+    if not pods:
+        return
+    yield "replacements go to the planned nodes, which kube-scheduler may not choose, and preempt no pod"
+    if not drain:
+        yield "a pod moves at most once, and emptied nodes remain spread domains until the last move"
+    yield from of_new_pods(snapshot, pods, fall_back=drain)
+    namespaces = {pod.namespace for pod in pods}
+    pending = [pod for pod in snapshot.pods if not (admit or pod.spec.node_name or pod.is_terminal)]
+    rows = {
+        "every replacement becomes ready, and other pods keep their health": (
+            f"PDB {budget.key}" for i in moving.replacement for budget in covering(cluster, i)
+        ),
+        "the replacements of unhealthy pods are healthy": (
+            cluster.pods[i].key for i in sorted(allowances.unhealthy)
+        ),
+        "each eviction uses one retry, and no other pod of the Job fails": allowances.jobs,
+        "Jobs that the input lacks survive the evictions": workloads_of(
+            pod for pod in pods if owner_key(pod)[0] == "Job" and not owners.of(pod)
+        ),
+        "replacements that each fit a quota also fit it together": (
+            quota.key for quota in snapshot.resource_quotas if quota.namespace in namespaces
+        ),
+        "nominated pods keep their reservation": (cluster.pods[i].key for i in moving.rules.nominees),
+        "pending pods take no capacity meanwhile": (
+            pod.key for pod in pending if not pod.status.nominated_node_name
+        ),
+        f"terminating pods {'are gone first' if drain else 'keep their capacity'}": (
+            cluster.pods[i].key for i in cluster.bound if cluster.pods[i].terminating
+        ),
+    }
+    for text, names in rows.items():
+        yield from about(text, names)
+
+
+def of_drain(snapshot: Snapshot, task: Task, *, possible: bool) -> Iterator[str]:
+    """Yield what a drain's verdict assumes."""
+    if not possible:
+        yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"
+    yield from of_moves(snapshot, task.moving, drain=True)
+    names, pods = list(map(task.name, task.nodes)), task.moving.cluster.pods
+    protected = protected_nodes(snapshot, task.options.moves)
+    yield from about("these nodes may be drained, though not removed", filter(protected.__contains__, names))
+    yield from about(
+        "gang members on other nodes are evicted too",
+        (pods[i].key for i in task.pods if pods[i].initial_node not in task.nodes),
+    )

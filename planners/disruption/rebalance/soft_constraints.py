@@ -1,0 +1,86 @@
+"""A final pass that gives moved pods the targets that their soft constraints prefer, at no cost in a tier."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ....framework.cycle.runtime import framework_for
+from ....framework.state.moves import Bind
+from ....framework.vocabulary import names
+from ....solver.deadline import NEVER
+from ....solver.plans.apply import apply_moves
+from .decoding import outcome_of, replays
+from .value import free_nodes, value_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....encoders.mobility import Mobility
+    from ....encoders.problem import Problem
+    from ....framework.state.state import State
+    from ....solver.deadline import Deadline
+    from ....solver.plans.outcome import Outcome
+
+_SOFT: Final = (
+    names.INTER_POD_AFFINITY,
+    names.POD_TOPOLOGY_SPREAD,
+    names.NODE_AFFINITY,
+    names.TAINT_TOLERATION,
+)
+_MOST_REPLAYS: Final = 32
+_SMALL: Final = 50  # pods up to which the pass ignores the deadline
+
+
+def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, until: Deadline) -> Outcome:
+    """Return a replayed plan with the same evictions that is no worse in any tier."""
+    mobility = problem.mobility
+    assert mobility is not None
+    if len(outcome.placed) <= _SMALL:
+        until = NEVER
+    end = outcome_of(problem, outcome.moves)[1]
+    costs = value_of(problem.cluster, mobility, outcome, end, prefer).costs
+    # A target that is valid in the end may not be valid at its step. Bisect to keep the ones that are.
+    chunks = deque([list(_better_targets(mobility, outcome, end, until.fraction(0.5)))])
+    for _ in range(_MOST_REPLAYS):
+        if not chunks or not chunks[0] or until.expired:
+            break
+        chunk = chunks.popleft()
+        changed = {bind.pod: bind for bind in chunk}
+        moves = [changed.get(move.pod, move) if isinstance(move, Bind) else move for move in outcome.moves]
+        if replays(problem, moves):
+            candidate, end = outcome_of(problem, moves)
+            if value_of(problem.cluster, mobility, candidate, end, prefer).costs == costs:
+                outcome = candidate
+                continue
+        if half := len(chunk) // 2:
+            chunks += chunk[:half], chunk[half:]
+    return outcome
+
+
+def _better_targets(mobility: Mobility, outcome: Outcome, end: State, until: Deadline) -> Iterator[Bind]:
+    cluster = end.cluster
+    usable = ~free_nodes(cluster, mobility, end) | (mobility.goal in ("admit", "spread"))
+    homes = {new: cluster.pods[old].initial_node for old, new in mobility.successors.items()}
+    for pod, current in outcome.placed.items():
+        if until.expired:
+            return
+        framework = framework_for(cluster, pod)
+        allocations = dict(end.claims.allocations) if end.claims else {}
+        end.remove(pod)
+        allowed = usable & mobility.rules.nodes(end, pod)
+        if mobility.goal == "spread":
+            allowed &= end.pod_count == end.pod_count[current]
+        nodes = framework.bindable(end, pod)
+        nodes = np.append(current, nodes[allowed[nodes] & ~np.isin(nodes, (current, homes.get(pod, -1)))])
+        scores = framework.score(end, pod, nodes)
+        soft = [scores[name] for name in _SOFT if name in scores] if isinstance(scores, dict) else []
+        best = int(nodes[np.sum(soft, axis=0).argmax()])
+        if best == current:
+            held = end.claims.allocations if end.claims else {}
+            end.place(pod, current, {key: item for key, item in allocations.items() if key not in held})
+        else:
+            apply_moves(cluster, end, [Bind(pod, best)])
+            yield Bind(pod, best)

@@ -1,0 +1,114 @@
+"""Commands that answer the same question agree, for every constraint family."""
+
+from random import Random
+
+import pytest
+from support.lifecycle import (
+    EPHEMERAL,
+    FAST,
+    HOST,
+    KATA,
+    MEMBER,
+    USES_GPU,
+    ZONE,
+    affinity,
+    cluster,
+    gang,
+    gpus,
+    limit_range,
+    offer,
+    offers,
+    quota,
+    replicas,
+    spread,
+)
+from support.simulating import Run
+from support.sweeps import few_or_all
+from support.what_if import budget, node, priority_class, workload
+
+import kubestow
+from kubestow.models.inputs.scenario import Drain, Scenario, TimedEvent
+
+FAMILIES = {
+    "resources": ({}, []),
+    "node selector": ({"nodeSelector": {ZONE: "x"}}, []),
+    "tolerations": ({"tolerations": [{"key": "dedicated", "operator": "Exists"}]}, []),
+    "host port": ({"containers": [{"name": "main", "ports": [{"containerPort": 80, "hostPort": 80}]}]}, []),
+    "spread": (spread(ZONE), []),
+    "spread that honours taints": (spread(HOST, nodeTaintsPolicy="Honor"), []),
+    "fallback": (spread(ZONE, fallbackCriteria=["PreemptionFailed"]), []),
+    "affinity": (affinity("podAffinity", ZONE), []),
+    "anti-affinity": (affinity("podAntiAffinity", HOST), []),
+    "devices": (USES_GPU, gpus("xy", 2)),
+    "volumes": (EPHEMERAL, [FAST]),
+    "overhead": ({"runtimeClassName": "kata"}, [KATA]),
+    "limit range": ({"containers": [{"name": "main"}]}, [limit_range(default={"cpu": "2"})]),
+    "quota": ({}, [quota({"pods": "3"})]),
+    "priority": ({"priorityClassName": "high"}, [priority_class("high", 9)]),
+    "budget": ({}, [budget(minAvailable=1)]),
+    "gang": (MEMBER, [gang(2)]),
+}
+pytestmark = pytest.mark.parametrize("seed", range(few_or_all(2, 20)))
+
+
+def drawn(family, seed):
+    rng = Random(f"{family}/{seed}")
+    template, objects = FAMILIES[family]
+    nodes = [
+        node(name, zone, str(rng.randint(2, 4)))
+        for name, zone in zip("ab", ("x", rng.choice("xy")), strict=True)
+    ]
+    return template, [
+        *nodes,
+        node("c", "y", "1", taints=[{"key": "dedicated", "effect": "NoSchedule"}]),
+        *objects,
+    ]
+
+
+def placed(snapshot, *scenarios):
+    return [
+        len(item.after.optimal.placed())
+        for item in kubestow.what_if(snapshot, *scenarios, workers=1).answer.scenarios
+    ]
+
+
+# `fit` copies a gang, whereas scaling adds members to it.
+@pytest.mark.parametrize("family", [name for name in FAMILIES if name != "gang"])
+def test_fit_agrees_with_scaling(family, seed):
+    template, objects = drawn(family, seed)
+    snapshot = cluster(*objects, *replicas("", template=template))
+    copies = kubestow.fit(snapshot, "rs/web", workers=1).to_dict()["optimal"]["copies"]
+    assert copies
+    assert placed(
+        snapshot, *({"changes": [{"scale": "rs/web", "replicas": n}]} for n in (copies, copies + 1))
+    ) == [copies, copies]
+
+
+@pytest.mark.parametrize("family", FAMILIES)
+def test_a_purchase_agrees_with_adding_nodes(family, seed):
+    template, objects = drawn(family, seed)
+    daemon = workload("DaemonSet", "d") | {"metadata": {"name": "d", "namespace": "system"}}
+    snapshot = cluster(
+        *objects[2:],
+        daemon,
+        workload("ReplicaSet", "web", template=template, replicas=3 + seed % 3),
+        expand=True,
+    )
+    found = kubestow.provision(snapshot, offers(offer("m", zones=["x", "y"], max=2)), workers=1).answer
+    assert placed(snapshot, found.changes) == [found.purchase.scheduled]
+
+
+@pytest.mark.parametrize("family", [*FAMILIES, "job"])
+def test_a_drain_agrees_with_the_simulator(family, seed):
+    template, objects = drawn("resources" if family == "job" else family, seed)
+    kind = {"kind": "Job", "backoffLimit": 1} if family == "job" else {}
+    snapshot = cluster(*objects, *replicas(("aa", "ab")[seed % 2], template=template, **kind))
+    found = kubestow.drain(snapshot, ["a"], workers=1).answer
+    run = Run(
+        Scenario(
+            name="drain", snapshot=snapshot, duration=400 * 10**9, events=(TimedEvent(10**9, Drain("a")),)
+        )
+    )
+    finished = sum(len(run.simulation.world.objects.pods_on(name)) for name in "bc") == 2
+    assert found.in_name_order.finished == finished
+    assert found.verdict == "possible" or not finished

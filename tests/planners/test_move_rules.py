@@ -1,0 +1,183 @@
+"""The move rules, in `drain` and `rebalance` alike. Zone x is to be emptied into zone y."""
+
+import pytest
+from support.lifecycle import (
+    HOST,
+    MEMBER,
+    ONE_GPU,
+    USES_DISK,
+    USES_GPU,
+    cluster,
+    disk,
+    gang,
+    gpus,
+    in_zone,
+    manifest,
+    quota,
+    replicas,
+    spread,
+)
+from support.what_if import budget, node, pod, workload
+
+import kubestow
+from kubestow.encoders.build import build_problem
+from kubestow.framework.runs.packing import first
+from kubestow.framework.state.moves import Bind, Leave, Mark
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
+from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.search import MoveSearch
+from kubestow.planners.disruption.rebalance.starts import emptied
+from kubestow.solver.options import SolveOptions
+
+NODES = [node("a", "x"), node("b", "x"), node("c", "y"), node("d", "y")]
+ANCHORS = [pod(f"anchor-{name}", name, labels={"app": "anchor"}) for name in "cd"]
+IGNORE = {"rules": [{"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}]}
+FAIL = {"rules": [{"action": "FailJob", "onExitCodes": {"operator": "NotIn", "values": [0]}}]}
+STUCK = pod("stuck", "a", "ReplicaSet/web", phase="Pending")
+UNREADY = STUCK | {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}]}}
+
+
+def nominees(priority):
+    return [pod(f"vip-{n}", cpu="3", priority=priority) | {"status": {"nominatedNodeName": n}} for n in "cd"]
+
+
+def linked_gang(zones):
+    """A gang in zone x whose PodGroup holds that zone's device."""
+    results = [{"request": "r", "driver": "gpu.example.com", "pool": "x", "device": "d0"}]
+    status = {
+        "allocation": {"devices": {"results": results}, "nodeSelector": in_zone("x")},
+        "reservedFor": [
+            {"apiGroup": "scheduling.k8s.io", "resource": "podgroups", "name": "gang", "uid": "g"}
+        ],
+    }
+    group = gang(2, **USES_GPU) | {
+        "status": {"resourceClaimStatuses": [{"name": "gpu", "resourceClaimName": "link"}]}
+    }
+    return [
+        group,
+        manifest("ResourceClaim", "link", spec=ONE_GPU, status=status),
+        *gpus(zones),
+        *replicas("ab", cpu="3", template=MEMBER | USES_GPU),
+    ]
+
+
+GANG = replicas("ab", cpu="3", template=MEMBER)
+CASES = {
+    "Pending ignores budgets": ([STUCK, budget(minAvailable=1)], True),
+    "unready does not": ([UNREADY, budget(minAvailable=1)], False),
+    "unless always allowed": (
+        [UNREADY, budget(minAvailable=1, unhealthyPodEvictionPolicy="AlwaysAllow")],
+        True,
+    ),
+    "a replacement reopens the budget": ([*replicas("a"), UNREADY, budget(minAvailable=1)], True),
+    "but not beyond its deficit": ([*replicas("a"), STUCK, budget(minAvailable=2)], False),
+    "nominated capacity": ([*replicas("a"), *nominees(9)], False),
+    "nominated at a lower priority": ([*replicas("a"), *nominees(-1)], True),
+    "Job with enough retries": (replicas("ab", "Job", backoffLimit=2), True),
+    "Job with too few": (replicas("ab", "Job", backoffLimit=1), False),
+    "Job that ignores disruptions": (replicas("a", "Job", backoffLimit=0, podFailurePolicy=IGNORE), True),
+    "Job that fails on a kill": (replicas("a", "Job", podFailurePolicy=FAIL), False),
+    "template names the node": (replicas("a", template={"nodeName": "a"}), False),
+    "template is larger": ([workload("ReplicaSet", "web", "4"), pod("p", "a", "ReplicaSet/web")], False),
+    "template is smaller": ([workload("ReplicaSet", "web"), pod("p", "a", "ReplicaSet/web", "4")], True),
+    "quota is full": ([*replicas("ab"), quota({"pods": "4"})], True),
+    "quota is exceeded": ([*replicas("ab"), quota({"pods": "3"})], False),
+    "shared disk": ([*disk(), *replicas("aa", template=USES_DISK)], True),
+    "shared disk, no node for both": ([*disk(), *replicas("aa", cpu="2", template=USES_DISK)], False),
+    "shared disk, one at a time": (
+        [*disk(), *replicas("aa", template=USES_DISK), budget(maxUnavailable=1)],
+        False,
+    ),
+    "ReadWriteMany": ([*disk("ReadWriteMany"), *replicas("aa", cpu="2", template=USES_DISK)], True),
+    "gang": ([gang(2), *GANG], True),
+    "gang, one at a time": ([gang(2), *GANG, budget(maxUnavailable=1)], False),
+    "gang evicted whole": ([gang(2, disruptionMode="PodGroup"), *GANG], True),
+    "gang with its claim": (linked_gang("xy"), True),
+    "gang without another device": (linked_gang("x"), False),
+}
+
+
+@pytest.mark.parametrize("objects, possible", CASES.values(), ids=CASES)
+def test_emptying_a_zone(objects, possible):
+    snapshot = cluster(*NODES, *ANCHORS, *objects)
+    drained = kubestow.drain(snapshot, ["a", "b"], workers=1).answer
+    assert (drained.verdict, drained.in_name_order.finished) == (
+        "possible" if possible else "impossible",
+        possible,
+    )
+    assert drained.assumptions
+    moved = kubestow.rebalance(snapshot, "free-nodes", workers=1)
+    assert (moved.answer.optimal.tiers[0].value == 2, moved.answer.optimal.proven) == (possible, True)
+    assert kubestow.check(moved, snapshot).holds
+
+
+@pytest.mark.parametrize(
+    "objects", [[gang(2), *GANG], [gang(2, disruptionMode="PodGroup"), *GANG], linked_gang("xy")]
+)
+def test_draining_one_node_takes_the_rest_of_the_gang_along(objects):
+    snapshot = cluster(*NODES, *objects)
+    found = kubestow.drain(snapshot, ["a"], workers=1)
+    assert {step.node for step in found.answer.steps if step.bind} == {"c", "d"}
+    assert "gang members on other nodes are evicted too: shop/web-1" in found.answer.assumptions
+    assert kubestow.check(found, snapshot).holds
+
+
+@pytest.mark.parametrize("rolling", [None, 1])
+@pytest.mark.parametrize(
+    "rule, verdict",
+    [
+        ({}, "impossible"),
+        ({"nodeTaintsPolicy": "Honor"}, "possible"),
+        ({"fallbackCriteria": ["PreemptionFailed"]}, "possible"),
+        ({"fallbackCriteria": ["NodeProvisioningFailed"]}, "impossible"),
+    ],
+)
+def test_spread_around_a_cordoned_node(rule, verdict, rolling):
+    snapshot = cluster(
+        *NODES[:3], *replicas("aabbcc", template=spread(HOST, **rule)), budget(maxUnavailable=1)
+    )
+    found = kubestow.drain(snapshot, ["a"], rolling=rolling, workers=1).answer
+    assert found.verdict == verdict
+    assert sorted(step.node for step in found.steps if step.bind) == (
+        ["b", "c"] if verdict == "possible" else []
+    )
+
+
+def test_moved_replicas_stay_apart_if_they_prefer_to():
+    snapshot = cluster(
+        *NODES, *ANCHORS, *replicas("ab", template=spread(HOST, whenUnsatisfiable="ScheduleAnyway"))
+    )
+    assert {
+        move.target for move in kubestow.rebalance(snapshot, "free-nodes", workers=1).answer.optimal.moves
+    } == {"c", "d"}
+
+
+def test_a_node_that_gets_a_pending_pod_is_not_freed():
+    found = kubestow.rebalance(
+        cluster(*NODES[:2], *replicas("ab"), pod("big", cpu="4")), "admit", workers=1
+    ).answer.optimal
+    assert (len(found.bindings), found.freed) == (1, ())
+
+
+def problem_of(*objects):
+    found = move_round(cluster(*NODES, *objects), MoveWishes(goal="free-nodes"))
+    return build_problem(found.cluster, mobility=found.mobility)
+
+
+def test_a_candidate_that_fails_the_replay_is_not_kept():
+    problem = problem_of(*replicas("ab", cpu="3"))
+    state = MoveSearch(problem, SolveOptions()).state
+    assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).guarded
+    assert not state.incumbent.best.moves
+
+
+def test_a_heuristic_never_returns_a_pod_to_its_node():
+    problem = problem_of(*replicas("a"))
+    assert emptied(problem, problem.state.copy(), [0], ~problem.mobility.kept, first)[-1] == Bind(1, 1)
+
+
+def test_a_partly_bound_gang_does_not_reopen_its_budget():
+    problem = problem_of(gang(3), *replicas("aaa", template=MEMBER), budget(maxUnavailable=2))
+    start = [Mark(0), Leave(0), Mark(1), Leave(1), Bind(3, 1)]
+    assert replays(problem, [*start, Bind(4, 1), Mark(2), Leave(2), Bind(5, 1)])
+    assert not replays(problem, [*start, Mark(2), Leave(2), Bind(4, 1), Bind(5, 1)])

@@ -1,0 +1,134 @@
+"""New nodes, node group sizes and protected nodes."""
+
+from datetime import UTC, datetime
+
+import pytest
+from support.lifecycle import (
+    ZONE,
+    affinity,
+    cluster,
+    marked,
+    offer,
+    offers,
+    replicas,
+)
+from support.what_if import node, pod, workload
+
+import kubestow
+
+CA, KARPENTER = "cluster-autoscaler.kubernetes.io/", "karpenter.sh/do-not-disrupt"
+
+
+def member(name, **more):
+    return marked(node(name, **more), "labels", {"pool": "m"})
+
+
+def tainted(key):
+    return offer("m", template={"taints": [{"key": key, "effect": "NoSchedule"}]})
+
+
+SIZES = [offer("m"), offer("l", "8", price=2)]
+PURCHASES = {
+    "kubelet labels": (
+        [pod("p", nodeSelector={"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"})],
+        SIZES,
+        "m",
+        "",
+    ),
+    "pool label": ([pod("p", nodeSelector={"pool": "m"})], SIZES, "m", ""),
+    "CSI zone": (
+        [
+            marked(node("a", cpu="0"), "labels", {"csi.io/zone": "a"}),
+            pod("p", nodeSelector={"csi.io/zone": "a"}),
+        ],
+        [offer("m", zones=["a"])],
+        "m",
+        "",
+    ),
+    "startup taint": ([pod("p")], [tainted(f"startup-taint.{CA}cni")], "m", ""),
+    "disruption taint": ([pod("p")], [tainted("karpenter.sh/disrupted")], "m", ""),
+    "lasting taint": ([pod("p")], [tainted("dedicated")], "", "taint"),
+    "static pod": ([node("a"), pod("proxy-a", "a", "Node/a"), pod("p", cpu="4")], SIZES, "l", ""),
+    "daemon without its set": ([node("a"), pod("d", "a", "DaemonSet/d"), pod("p", cpu="4")], SIZES, "l", ""),
+    "daemon at its real size": (
+        [node("a"), workload("DaemonSet", "d"), pod("d", "a", "DaemonSet/d", "2"), pod("p", cpu="3")],
+        SIZES,
+        "l",
+        "",
+    ),
+    "next size for the daemon": ([workload("DaemonSet", "d", "5"), pod("p")], SIZES, "l", ""),
+    "too small for the daemon": (
+        [workload("DaemonSet", "d", "9"), pod("p")],
+        SIZES,
+        "",
+        "too small for DaemonSet shop/d",
+    ),
+    "only for its daemon": (
+        [
+            node("a"),
+            workload("DaemonSet", "d"),
+            pod("p", labels={"app": "p"}, **affinity("podAffinity", ZONE)),
+        ],
+        [offer("m", "1", zones=["a"])],
+        "m",
+        "",
+    ),
+    "max counts existing nodes": ([member("a", cpu="0"), pod("p")], [offer("m", max=1)], "", "at its max"),
+    "min counts existing nodes": ([member("a")], [offer("m", min=2)], "m", ""),
+}
+
+
+@pytest.mark.parametrize("objects, groups, bought, reason", PURCHASES.values(), ids=PURCHASES)
+def test_purchases(objects, groups, bought, reason):
+    found = kubestow.provision(cluster(*objects), offers(*groups), workers=1).answer
+    assert ("".join(item.group * item.count for item in found.purchase.bought), found.status) == (
+        bought,
+        "OPTIMAL",
+    )
+    assert [reason in item.reason for item in found.refusals] == [True] * bool(reason)
+
+
+def running(annotations, owner="ReplicaSet/web", **spec):
+    status = {"phase": "Running", "startTime": "2026-01-01T00:00:00Z"}
+    return [
+        member("a"),
+        marked(pod("p", "a", owner, **spec), "annotations", annotations) | {"status": status},
+    ]
+
+
+SCRATCH = [{"name": "tmp", "emptyDir": {}}]
+PROTECTIONS = {
+    "control plane": (
+        [marked(member("a"), "labels", {"node-role.kubernetes.io/control-plane": ""})],
+        "control-plane",
+    ),
+    "Karpenter's node": ([marked(member("a"), "annotations", {KARPENTER: "true"})], KARPENTER),
+    "autoscaler's node": (
+        [marked(member("a"), "annotations", {f"{CA}scale-down-disabled": "true"})],
+        "scale-down",
+    ),
+    "duration": (running({KARPENTER: "4h"}), KARPENTER),
+    "duration over": (running({KARPENTER: "30m"}), ""),
+    "invalid duration": (running({KARPENTER: "soon"}), ""),
+    "daemon": (running({KARPENTER: "true"}, "DaemonSet/d"), KARPENTER),
+    "emptyDir": (running({}, volumes=SCRATCH), "emptyDir"),
+    "safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=SCRATCH), ""),
+    "safe volume": (running({f"{CA}safe-to-evict-local-volumes": "x,tmp"}, volumes=SCRATCH), ""),
+    "in memory": (running({}, volumes=[{"name": "tmp", "emptyDir": {"medium": "Memory"}}]), ""),
+}
+
+
+@pytest.mark.parametrize("objects, reason", PROTECTIONS.values(), ids=PROTECTIONS)
+def test_protections(objects, reason):
+    snapshot = cluster(node("b"), *objects, now=datetime(2026, 1, 1, 1, tzinfo=UTC))
+    found = kubestow.consolidate(snapshot, offers(offer("m")), workers=1).answer
+    assert [item.node for item in found.optimal.returned] == ([] if reason else ["a"])
+    assert [reason in item.reason for item in (*found.protected, *found.unmovable)] == [True] * bool(reason)
+
+
+@pytest.mark.parametrize("minimum, moves", [(1, 2), (2, 1), (3, 0), (4, 0), (5, 0)])
+def test_a_group_shrinks_to_its_min(minimum, moves):
+    snapshot = cluster(*map(member, "abcd"), *replicas("abc"))
+    found = kubestow.consolidate(snapshot, offers(offer("m", min=minimum)), workers=1).answer
+    assert (found.optimal.price, len(found.optimal.moves), found.status) == (minimum, moves, "OPTIMAL")
+    assert len(found.protected) == min(minimum, 4)
