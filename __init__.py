@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .api.builders.policies import budget, composite, group, namespace, priority_class
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
-    from .api.constraints import constraint
+    from .api.constraints import constraint, score_plugin
     from .api.results import (
         Answer,
         Checked,
@@ -81,6 +81,7 @@ __all__ = [
     "priority_class",
     "provision",
     "rebalance",
+    "score_plugin",
     "simulate",
     "solve",
     "suggest",
@@ -96,7 +97,7 @@ _HOMES = {
     "api.builders.policies": ("budget", "composite", "group", "namespace", "priority_class"),
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
-    "api.constraints": ("constraint",),
+    "api.constraints": ("constraint", "score_plugin"),
     "api.results": (
         "Answer",
         "Checked",

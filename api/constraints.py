@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ..encoders.family import Family
-    from ..framework.plugins.base import FilterPlugin
+    from ..framework.plugins.base import FilterPlugin, ScorePlugin
 
 
 @contextmanager
@@ -33,22 +33,35 @@ def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
     ValueError
         Where the names differ, or are taken.
     """
-    from ..encoders import ENCODERS
-    from ..framework.plugins import FACTORIES, check_factories
-    from ..framework.vocabulary.default_plugins import FILTER, PLUGINS, PRE_FILTER
+    from ..framework.vocabulary.default_plugins import FILTER, PRE_FILTER
     from ..framework.vocabulary.registry import PluginEntry
+    from ..solver.extensions import Extension, registered
 
     name = plugin.name
     if name != family.name:
         raise ValueError(f"the filter is called {name} and the family {family.name}: they are one rule")
-    if name in PLUGINS:
-        raise ValueError(f"there is a plugin {name} already")
-    PLUGINS[name] = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
-    FACTORIES[name] = plugin
-    ENCODERS.append(family)
-    try:
-        check_factories(PLUGINS, FACTORIES)
+    entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
+    with registered(Extension(entry, plugin, family)):
         yield
-    finally:
-        ENCODERS.remove(family)
-        del FACTORIES[name], PLUGINS[name]
+
+
+@contextmanager
+def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
+    """Add a score plugin to the greedy scheduler's default plugins for the duration of a `with` block.
+
+    Scores rank feasible nodes, so they change greedy's plan but not the optimal tier values.
+
+    Raises
+    ------
+    ValueError
+        If the plugin's name is taken.
+    """
+    from ..framework.vocabulary.default_plugins import PRE_SCORE, SCORE
+    from ..framework.vocabulary.registry import PluginEntry
+    from ..solver.extensions import Extension, registered
+    from .arguments import whole
+
+    whole("weight", weight, 1)
+    entry = PluginEntry(plugin.name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
+    with registered(Extension(entry, plugin)):
+        yield

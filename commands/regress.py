@@ -35,7 +35,7 @@ _judging_options = options(
     click.option(
         "--repeats",
         metavar="N",
-        type=click.IntRange(min=1),
+        type=click.IntRange(1, 1000),
         default=3,
         show_default=True,
         help="Runs of each version with --against.",

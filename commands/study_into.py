@@ -31,7 +31,9 @@ into_options = options(
         type=click.Path(file_okay=False),
         help="Run a study file into this folder, run by run; again to go on after any end (docs/studies.md).",
     ),
-    click.option("--resume", is_flag=True, help="With --into: the study has to be begun already."),
+    click.option(
+        "--resume", is_flag=True, help="With --into: continue a study, even one of another version."
+    ),
     click.option("--retry-errors", is_flag=True, help="With --into: do runs that failed once more."),
     click.option(
         "--rows",

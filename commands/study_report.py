@@ -52,7 +52,7 @@ Examples:
 )
 @click.option(
     "--resamples",
-    type=click.IntRange(min=1),
+    type=click.IntRange(1, 100_000),
     default=2000,
     show_default=True,
     metavar="N",

@@ -12,6 +12,10 @@ MOST_PODS: Final = 150_000
 """As many pods as Kubernetes is made for (kubernetes.io, "Considerations for large clusters")."""
 
 
+MOST_NODES: Final = 10_000
+"""The largest minimum size of a node group."""
+
+
 def pods_of(item: KubeObject) -> int:
     """Return how many pods a workload keeps at a time; 0 for what is no workload."""
     if isinstance(item, Job):

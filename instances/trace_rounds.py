@@ -12,6 +12,7 @@ The trace has no nodes of its own; the round's cluster comes beside it. Decided 
 from __future__ import annotations
 
 import hashlib
+import io
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -84,16 +85,18 @@ def scan(path: Path) -> Scanned:
         return Scanned(hashed.digest(), reader.end)
 
 
-def objects_at(path: Path, at: int | None) -> TraceObjects:
+def objects_at(path: Path, at: int | None, content: bytes | None = None) -> TraceObjects:
     """Read what a trace has at a time, or all of it.
 
     Parameters
     ----------
     at : int or None
         Nanoseconds from its first event; None takes the whole trace as one batch.
+    content : bytes, optional
+        Read in place of the file.
     """
     there: dict[tuple[str, str], _There] = {}
-    with opened(path) as file:
+    with opened(path) if content is None else io.BytesIO(content) as file:
         hashed = _Hashed(file)
         reader = TraceReader(str(path), hashed)
         for moment in reader.moments():

@@ -43,7 +43,11 @@ def save(path: str, make: Callable[[], Figure]) -> None:
 def drawn(figure: Figure, ending: str) -> bytes:
     """Return a figure in the format of a file's ending."""
     import matplotlib as mpl
+    from matplotlib.text import Text
 
+    for text in figure.findobj(Text):
+        if text.get_text():  # labels hold users' names; automatic tick labels are still empty
+            text.set_parse_math(False)
     image = BytesIO()
     # The same input makes the same file: no date, no random ids.
     with mpl.rc_context({"svg.hashsalt": "kubestow"}):

@@ -6,6 +6,7 @@ import io
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from ..models.csv_cells import cell
 from ..models.results.study import ERROR, StudiedInstance, StudiedTier, Study
 from .layout import section
 from .words import count
@@ -62,14 +63,8 @@ def study_csv(study: Study) -> str:
         tiers = [{**tier.model_dump(by_alias=True), "tier": tier.name} for tier in item.tiers]
         for tier in tiers or [{}]:
             cells = {**whole, **tier}
-            writer.writerow(_cell(cells.get(column)) for column in CSV_COLUMNS)
+            writer.writerow(cell(cells.get(column)) for column in CSV_COLUMNS)
     return file.getvalue()
-
-
-def _cell(value: object) -> object:
-    if value is None:
-        return ""
-    return str(value).lower() if isinstance(value, bool) else value
 
 
 def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:

@@ -5,6 +5,7 @@ Curves are the numbers of the document; nothing is smoothed, fitted or left out.
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Final
 
 from ..models.errors import KubestowError
@@ -96,10 +97,10 @@ def gaps(report: StudyReport) -> Figure:
     axes = figure.add_subplot()
     means = [gap.mean for gap in behind]
     # A percentile interval of a few resamples may lie beside the mean.
-    left = [max(0.0, gap.mean - gap.low) for gap in behind]
-    right = [max(0.0, gap.high - gap.mean) for gap in behind]
+    left = [math.nan if gap.low is None else max(0.0, gap.mean - gap.low) for gap in behind]
+    right = [math.nan if gap.high is None else max(0.0, gap.high - gap.mean) for gap in behind]
     axes.errorbar(means, range(len(behind)), xerr=[left, right], fmt="o", color="#b8561c", capsize=3)
-    labels = [f"{gap.family}, {gap.variant}\n{gap.tier} (n = {gap.n})" for gap in behind]
+    labels = [f"{gap.scheduler}: {gap.family}, {gap.variant}\n{gap.tier} (n = {gap.n})" for gap in behind]
     axes.set_yticks(range(len(behind)), labels, fontsize=7)
     axes.invert_yaxis()
     axes.set_xlim(left=0)

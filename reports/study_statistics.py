@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from ..models.csv_cells import cell
 from .layout import section
 from .study_tables import Table, conclusion, tables
 
@@ -54,7 +55,7 @@ def statistics_markdown(report: StudyReport) -> str:
         lines = [table.columns, rules, *table.rows]
         cells = "\n".join(f"| {' | '.join(map(_of_markdown, line))} |" for line in lines)
         note = f"\n{_of_markdown(table.note)}\n" if table.note else ""
-        parts.append(f"## {table.title}\n\n{cells}\n{note}")
+        parts.append(f"## {_of_markdown(table.title)}\n\n{cells}\n{note}")
     return "\n".join(parts)
 
 
@@ -72,7 +73,7 @@ def statistics_csv(report: StudyReport) -> str:
     document = report.model_dump(by_alias=False)
     for statistic in ("shares", "gaps", "contests", "survival", "profiles"):
         for item in document[statistic]:
-            names = {name: item[name] for name in _NAMES if item.get(name) is not None}
+            names = {name: cell(item[name]) for name in _NAMES if item.get(name) is not None}
             about = {"statistic": statistic, **names, "n": item["n"]}
             writer.writerows({**about, **number} for number in _numbers(item))
     return file.getvalue()

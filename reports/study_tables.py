@@ -35,7 +35,8 @@ class Table(NamedTuple):
 
 def conclusion(report: StudyReport) -> str:
     """Return what a reader should remember of a study."""
-    words = f"{report.study}: {report.done} of {count(report.planned, 'run')} done"
+    findings = "".join(f"{_finding(report, name)}; " for name in _scored(report))
+    words = f"{report.study}: {findings}{report.done} of {count(report.planned, 'run')} done"
     if report.failed:
         words += f", {len(report.failed)} failed"
     if report.beside:
@@ -43,11 +44,21 @@ def conclusion(report: StudyReport) -> str:
     return words
 
 
+def _scored(report: StudyReport) -> list[str]:
+    return list(dict.fromkeys(share.scheduler for share in report.shares))
+
+
+def _finding(report: StudyReport, scheduler: str) -> str:
+    shares = [s for s in report.shares if s.scheduler == scheduler and s.family is not None]
+    behind, optimal = sum(s.behind for s in shares), sum(s.optimal for s in shares)
+    rounds = count(sum(s.n for s in shares), "round")
+    return f"{scheduler} is behind the best plan in {behind} of {rounds} and proven optimal in {optimal}"
+
+
 def tables(report: StudyReport) -> list[Table]:
     """Return all tables that have rows, in the order in which they are read."""
     found = [
-        _shares(report),
-        _gaps(report),
+        *(table(report, name) for name in _scored(report) for table in (_shares, _gaps)),
         _contests(report),
         _survival(report),
         _profiles(report),
@@ -56,7 +67,7 @@ def tables(report: StudyReport) -> list[Table]:
     return [table for table in found if table.rows]
 
 
-def _shares(report: StudyReport) -> Table:
+def _shares(report: StudyReport, scheduler: str) -> Table:
     rows = [
         (
             share.variant,
@@ -69,13 +80,14 @@ def _shares(report: StudyReport) -> Table:
             _between(share),
         )
         for share in report.shares
+        if share.scheduler == scheduler
     ]
     return Table(
-        "Where greedy is optimal",
+        f"Where {scheduler} is optimal",
         ("variant", "family", "n", "optimal", "behind", "unknown", "no plan", "share optimal"),
         rows,
         2,
-        "unknown: equal to a plan that is not proven; no plan: outcomes of greedy's that are not in n",
+        "unknown: equal to a plan that is not proven; no plan: inadmissible outcomes, which are not in n",
     )
 
 
@@ -86,8 +98,9 @@ def _between(share: GreedyShare) -> str:
     return low if share.unknown == 0 else f"{low} to {high}"
 
 
-def _gaps(report: StudyReport) -> Table:
-    behind = [gap for gap in report.gaps if gap.largest]
+def _gaps(report: StudyReport, scheduler: str) -> Table:
+    own = [gap for gap in report.gaps if gap.scheduler == scheduler]
+    behind = [gap for gap in own if gap.largest]
     rows = [
         (
             gap.variant,
@@ -95,7 +108,7 @@ def _gaps(report: StudyReport) -> Table:
             gap.tier,
             str(gap.n),
             f"{gap.mean:.2f}",
-            f"{gap.low:.2f} to {gap.high:.2f}",
+            "" if gap.low is None else f"{gap.low:.2f} to {gap.high:.2f}",
             str(gap.largest),
             str(gap.unproven),
         )
@@ -103,9 +116,9 @@ def _gaps(report: StudyReport) -> Table:
     ]
     level = f"{100 * report.confidence:g} % interval"
     how = f"bootstrap of {report.resamples} resamples over instances, seed {report.seed}"
-    left_out = count(len(report.gaps) - len(behind), "tier")
+    left_out = count(len(own) - len(behind), "tier")
     return Table(
-        "How far greedy is behind",
+        f"How far {scheduler} is behind",
         ("variant", "family", "tier", "n", "mean gap", level, "largest", "not proven"),
         rows,
         3,

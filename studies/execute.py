@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from ..models.errors import KubestowError
 from ..models.results.study import ERROR
 from ..solver.decomposition.base import Lost
 from ..solver.decomposition.engine import engine_for
@@ -80,26 +82,38 @@ def execute(
     before, now, interrupted = len(runs) - len(waiting), 0, False
     listener.begin(len(runs), before)
 
+    sent: list[Run] = []
+
+    def keep(run: Run, solved: Solved) -> None:
+        nonlocal now
+        folder.add(solved.rows)
+        now += 1
+        listener.finished(run, solved)
+
     def pieces() -> Iterator[Run]:
         for run in waiting:
             if stopped() or interrupted:
                 return
-            yield run
+            try:
+                origin = run.instance.origin.packed() if options.engine == "dask" else run.instance.origin
+            except KubestowError as error:
+                keep(run, failed(run, str(error)))
+                continue
+            sent.append(run)
+            yield replace(run, instance=replace(run.instance, origin=origin))
 
     def hear(number: int, news: object) -> None:
-        listener.started(waiting[number])
+        listener.started(sent[number])
 
     try:
         with engine_for(options, max(1, len(waiting)), apart=True) as engine:
             for number, result in engine.run(work, None, pieces(), hear):
-                run = waiting[number]
+                run = sent[number]
                 solved: Solved = failed(run, str(result.error)) if isinstance(result, Lost) else result
                 if solved.interrupted:
                     interrupted = True
                     continue
-                folder.add(solved.rows)
-                now += 1
-                listener.finished(run, solved)
+                keep(run, solved)
     except KeyboardInterrupt:
         interrupted = True
     planned = {run.id for run in runs}

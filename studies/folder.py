@@ -69,7 +69,7 @@ class StudyFolder:
 
     @property
     def versions(self) -> dict[str, str]:
-        """The versions that all its rows were made by."""
+        """The versions that wrote to the folder last. Each row names its own."""
         return dict(self._known["versions"])
 
     @property
@@ -167,7 +167,7 @@ def writing(
     Parameters
     ----------
     resume : bool
-        Whether the study has to be begun already.
+        Whether the study has to be begun already, possibly by other versions.
 
     Raises
     ------
@@ -190,7 +190,7 @@ def writing(
         if known is None:
             _refuse_others(place)
         else:
-            _refuse_mixture(place, known, form, versions)
+            _refuse_mixture(place, known, form, {} if resume else versions)
         manifest = {
             "layout": _LAYOUT,
             "rows": form,
@@ -237,7 +237,9 @@ def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, version
     for name, version in versions.items():
         if known["versions"].get(name) != version:
             was = f"{name} {known['versions'].get(name)}"
-            raise KubestowError(f"{place}: was begun with {was}, this is {version}; rows are not mixed")
+            raise KubestowError(
+                f"{place}: was begun with {was}, this is {version}; --resume continues it with both"
+            )
 
 
 def _number(part: Path) -> int:

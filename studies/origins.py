@@ -18,6 +18,7 @@ from ..instances.manifests import parse_snapshot, snapshot_of
 from ..instances.parsing.files import read_files
 from ..instances.trace_rounds import objects_at, round_of
 from ..instances.traces.openb import openb_objects, read_openb
+from ..instances.traces.sktrace import opened
 from ..models.errors import InputError
 
 if TYPE_CHECKING:
@@ -29,8 +30,14 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
 
 
+Contents = tuple[tuple[str, bytes], ...]
+
+
 class Origin(Protocol):
     """Where an instance comes from."""
+
+    def packed(self) -> Origin:
+        """Return a copy that holds the contents of its files, for a worker on another machine."""
 
     def definition(self) -> dict[str, Any]:
         """Return what makes it this instance beside its name and its hash, as a JSON value."""
@@ -109,6 +116,11 @@ class Files:
     """A file, or a folder with all that is in it."""
 
     path: str
+    contents: Contents = ()
+
+    def packed(self) -> Origin:
+        """See `Origin`."""
+        return replace(self, contents=tuple(read_files([self.path])))
 
     def definition(self) -> dict[str, Any]:
         """Nothing beside name and hash."""
@@ -116,7 +128,7 @@ class Files:
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
         """Read it."""
-        contents = list(read_files([self.path]))
+        contents = self.contents or tuple(read_files([self.path]))
         return parse_snapshot(contents, name=name, feature_gates=gates), digest_of(contents)
 
 
@@ -126,6 +138,10 @@ class Generated:
 
     generator: str
     arguments: tuple[tuple[str, int | float | str], ...]
+
+    def packed(self) -> Origin:
+        """See `Origin`."""
+        return self
 
     def definition(self) -> dict[str, Any]:
         """Return generator and arguments."""
@@ -145,6 +161,11 @@ class Openb:
     nodes: str
     pods: str
     options: OpenbOptions
+    contents: Contents = ()
+
+    def packed(self) -> Origin:
+        """See `Origin`."""
+        return replace(self, contents=read_openb(self.nodes, self.pods))
 
     def definition(self) -> dict[str, Any]:
         """Return the options."""
@@ -152,8 +173,8 @@ class Openb:
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
         """Read the two tables; the hash is of the nodes first."""
-        tables = read_openb(self.nodes, self.pods)
-        objects = openb_objects(*tables, self.options)
+        tables = self.contents or read_openb(self.nodes, self.pods)
+        objects = openb_objects(tables[0], tables[1], self.options)
         return snapshot_of(objects, name=name, feature_gates=gates), digest_of(tables)
 
 
@@ -164,6 +185,13 @@ class OfTrace:
     path: str
     at: int | None
     cluster: ClusterSource
+    trace: bytes | None = None
+    contents: Contents = ()
+
+    def packed(self) -> Origin:
+        """See `Origin`."""
+        with opened(Path(self.path)) as file:
+            return replace(self, trace=file.read(), contents=tuple(read_files(self.cluster.paths)))
 
     def definition(self) -> dict[str, Any]:
         """Return the time, and what the cluster has beside its files."""
@@ -171,8 +199,8 @@ class OfTrace:
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
         """Read trace and cluster; the hash is of the trace first."""
-        contents = list(read_files(self.cluster.paths))
-        found = objects_at(Path(self.path), self.at)
+        contents = list(self.contents or read_files(self.cluster.paths))
+        found = objects_at(Path(self.path), self.at, self.trace)
         snapshot = round_of(found, self.cluster, contents, self.path, gates)
         return replace(snapshot, name=name), trace_digest(found.digest, contents)
 

@@ -7,6 +7,7 @@ import io
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final, Literal, get_args
 
+from ..models.csv_cells import cell, text_of
 from ..models.errors import KubestowError
 from ..models.results.study_row import StudyRow
 
@@ -40,7 +41,7 @@ def encode(rows: Sequence[StudyRow], form: Format) -> bytes:
     # Names may hold ends of lines of any sort, which are kept within quotes alone.
     writer = csv.writer(text, lineterminator="\n", quoting=csv.QUOTE_NONNUMERIC)
     writer.writerow(COLUMNS)
-    writer.writerows([_cell(document[column]) for column in COLUMNS] for document in documents)
+    writer.writerows([cell(document[column]) for column in COLUMNS] for document in documents)
     return text.getvalue().encode()
 
 
@@ -59,16 +60,12 @@ def decode(content: bytes, form: Format) -> list[StudyRow]:
         found: list[dict[str, Any]] = parquet.read_table(io.BytesIO(content)).to_pylist()
     else:
         lines = csv.DictReader(io.StringIO(content.decode(), newline=""))
-        found = [{name: value or None for name, value in line.items()} for line in lines]
+        found = [
+            {name: text_of(str(value)) if value else None for name, value in line.items()} for line in lines
+        ]
         for line in found:
             line["inputHash"] = line.get("inputHash") or ""
     return [StudyRow.model_validate(line) for line in found]
-
-
-def _cell(value: object) -> object:
-    if value is None:
-        return ""
-    return str(value).lower() if isinstance(value, bool) else value
 
 
 def require(form: Format) -> None:

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
+from ..instances.parsing.documents import the_document
 from ..instances.parsing.files import read_file
-from ..instances.what_if.file import load_changes, load_profile
+from ..instances.what_if.file import parse_profile, read_changes
+from ..models.inputs.changes import ChangeSet, UseProfile
 from .origins import Instance, digest_of, there
 from .sources import instances_of
 
@@ -24,22 +26,18 @@ _OPTIMAL: Final = "optimal"
 
 @dataclass(frozen=True)
 class Conditions:
-    """A variant, with the files that it names where kubestow finds them.
+    """A variant, with the contents of its files as they were when the study was planned.
 
     Attributes
     ----------
     variant : Variant
-    configuration : str or None
-        Path.
-    changes : tuple of str
-        Paths.
+    changes : tuple of ChangeSet
     digests : tuple of str
         SHA-256 of these files, the configuration first.
     """
 
     variant: Variant
-    configuration: str | None
-    changes: tuple[str, ...]
+    changes: tuple[ChangeSet, ...]
     digests: tuple[str, ...]
 
 
@@ -93,20 +91,16 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
 
 
 def _conditions(variant: Variant, file: str, place: str) -> Conditions:
-    configuration = None
+    files, changes = [], []
     if variant.configuration is not None:
-        configuration = there(file, f"{place}.configuration", variant.configuration)
-    changes = tuple(
-        there(file, f"{place}.changes[{number}]", path) for number, path in enumerate(variant.changes)
-    )
-    digests = []
-    if configuration is not None:
-        load_profile(configuration)
-        digests.append(digest_of([read_file(configuration, "one KubeSchedulerConfiguration")]))
-    for path in changes:
-        load_changes(path)
-        digests.append(digest_of([read_file(path, "one file of changes")]))
-    return Conditions(variant, configuration, changes, tuple(digests))
+        path = there(file, f"{place}.configuration", variant.configuration)
+        files.append(read_file(path, "one KubeSchedulerConfiguration"))
+        changes.append(ChangeSet(name=path, changes=(UseProfile(parse_profile(*files[-1])),)))
+    for number, written in enumerate(variant.changes):
+        path = there(file, f"{place}.changes[{number}]", written)
+        files.append(read_file(path, "one file of changes"))
+        changes.append(read_changes(path, the_document(*files[-1], "changes")))
+    return Conditions(variant, tuple(changes), tuple(digest_of([each]) for each in files))
 
 
 def _run(

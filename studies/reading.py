@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
@@ -33,7 +33,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
         For anything that is none.
     """
     file, content = read_file(path, "one study file")
-    raw = plain(the_document(file, content, "a study"))
+    raw = _plain(the_document(file, content, "a study"))
     if not isinstance(raw, dict) or "instances" not in raw:
         raise InputError(file, "", "instances", "required in a study file (docs/studies.md)")
     try:
@@ -44,6 +44,17 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
         if fault["type"] == "extra_forbidden":
             words = f"unknown field; known are {', '.join(_known(fault['loc'][:-1]))}"
         raise InputError(file, "", place, words) from None
+
+
+def _plain(value: Any, key: str = "") -> Any:
+    """Convert YAML floats to their text, as versions and quantities need, except in generator parameters."""
+    if isinstance(value, list):
+        return [_plain(item) for item in value]
+    if not isinstance(value, dict):
+        return plain(value)
+    if key == "with":
+        return {name: float(item) if isinstance(item, float) else item for name, item in value.items()}
+    return {name: _plain(item, name) for name, item in value.items()}
 
 
 def is_study(path: str | Path) -> bool:

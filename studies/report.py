@@ -33,7 +33,10 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     answers = answers_of(results)
     return StudyReport(
         study=folder.name,
-        versions=folder.versions,
+        versions={
+            name: ", ".join(sorted({getattr(r.first, name, last) for r in results})) or last
+            for name, last in folder.versions.items()
+        },
         planned=len(planned),
         done=len(results),
         beside=len(kept.keys() - set(planned)),

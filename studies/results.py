@@ -70,6 +70,7 @@ class Answer:
     best : Result
         The best of the optimal scheduler's runs, whatever their seeds; a proven one where there is one.
     greedy : Result
+        The run that is scored: greedy's, or an external scheduler's.
     """
 
     variant: str
@@ -77,6 +78,11 @@ class Answer:
     instance: str
     best: Result
     greedy: Result
+
+    @property
+    def scheduler(self) -> str:
+        """The name of the scheduler that is scored."""
+        return self.greedy.first.scheduler
 
 
 def answers_of(results: Iterable[Result]) -> list[Answer]:
@@ -92,8 +98,12 @@ def answers_of(results: Iterable[Result]) -> list[Answer]:
             of_both.setdefault(row.scheduler, []).append(result)
     found = []
     for (variant, instance), of_both in runs.items():
-        if "optimal" in of_both and "greedy" in of_both:
-            best = min(of_both["optimal"], key=lambda result: (result.vector, not result.proven))
-            greedy = of_both["greedy"][0]
-            found.append(Answer(variant, best.first.family, instance, best, greedy))
+        optimal = of_both.pop("optimal", [])
+        scored = [own[0] for own in of_both.values()] if optimal else []
+        known = [*optimal, *(result for result in scored if result.first.admissible)]
+        for other in scored:
+            # Rows of different versions may have different tiers.
+            alike = (result for result in known if result.names == other.names)
+            best = min(alike, key=lambda result: (result.vector, not result.proven), default=other)
+            found.append(Answer(variant, best.first.family, instance, best, other))
     return found

@@ -8,10 +8,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ..instances.what_if.apply import changed_by
-from ..instances.what_if.file import load_changes, load_profile
 from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
-from ..models.inputs.changes import ChangeSet, UseProfile
 from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.what_if import settled
@@ -57,11 +55,7 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
 
 
 def _changed(run: Run, snapshot: Snapshot) -> Snapshot:
-    sets = [load_changes(path) for path in run.conditions.changes]
-    if run.conditions.configuration is not None:
-        profile = UseProfile(load_profile(run.conditions.configuration))
-        sets.insert(0, ChangeSet(name=run.conditions.configuration, changes=(profile,)))
-    for change_set in sets:
+    for change_set in run.conditions.changes:
         snapshot, _ = settled(snapshot, changed_by(snapshot, change_set))
     return snapshot
 

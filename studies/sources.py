@@ -7,9 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..instances import catalogue
-from ..instances.generators.registry import family_of
+from ..instances.generators.registry import family_of, parameters_of
 from ..instances.parsing.files import read_files
 from ..models.errors import InputError, KubestowError
+from ..models.inputs.study_file import MOST_RUNS
 from .origins import Files, Generated, Instance, beside, digest_of
 from .trace_sources import instances_of_openb, instances_of_trace
 
@@ -30,7 +31,12 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
     found: list[Instance] = []
     for number, source in enumerate(study.instances):
         try:
-            found += _of(source, file, f"instances[{number}]")
+            for instance in _of(source, file, f"instances[{number}]"):
+                found.append(instance)
+                if len(found) * study.runs_per_instance > MOST_RUNS:
+                    raise KubestowError(
+                        f"brings the study above {MOST_RUNS} runs; use fewer seeds or split it"
+                    )
         except InputError:
             raise
         except KubestowError as error:
@@ -82,6 +88,7 @@ def _read(name: str, family: str, path: str) -> Instance:
 def _generated(source: Source) -> Iterator[Instance]:
     family = family_of(source.generate or "")
     given = {name: family.knob(name).check(value) for name, value in source.arguments.items()}
+    parameters_of(family, given)
     words = "".join(f" {name}={value}" for name, value in given.items())
     for seed in source.seeds:
         origin = Generated(family.name, (*given.items(), ("seed", seed)))

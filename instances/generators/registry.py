@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 _MANY: Final = 100_000
+_MOST_OBJECTS: Final = 500_000
 
 _NODES: Final = Knob(name="nodes", default=6, unit="nodes", least=1, most=_MANY, about="How many nodes.")
 _PODS: Final = Knob(
@@ -340,6 +342,15 @@ def generate(name: str, seed: int = 0, **knobs: Value) -> list[dict[str, Any]]:
         Where there is no such family or knob, or a value is out of range.
     """
     family = family_of(name)
+    return plain(family.make(seed, **parameters_of(family, knobs)))
+
+
+def parameters_of(family: Family, knobs: dict[str, Value]) -> dict[str, Value]:
+    """Complete parameters with the defaults; raise KubestowError if they are invalid, alone or together."""
     chosen = {knob.name: knob.default for knob in family.knobs}
     chosen |= {name: family.knob(name).check(value) for name, value in knobs.items()}
-    return plain(family.make(seed, **chosen))
+    for per_node in ("", "pods_per_node", "devices", "volumes_per_node"):
+        factors = {name: int(chosen[name]) for name in ("racks", "nodes", per_node) if name in chosen}
+        if (total := math.prod(factors.values())) > _MOST_OBJECTS:
+            raise KubestowError(f"{' × '.join(factors)} is {total}; reduce it to at most {_MOST_OBJECTS}")
+    return chosen

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE
+from ..crowds import MOST_NODES
 from ..manifests import snapshot_of
 from ..parsing.documents import the_document
 from ..parsing.field_reader import Section
@@ -96,6 +97,8 @@ class _Group:
         least, most = section.whole("min", 0), section.given("max", _whole, None)
         if most is not None and least > most:
             raise section.fault("min", f"must be between 0 and max, not {least}")
+        if least > MOST_NODES:
+            raise section.fault("min", f"must be at most {MOST_NODES}, not {least}")
         self.limits = GroupLimits(name=name, least=least, most=most)
         self._devices = section.list_of("devices")
         zones = section.texts("zones")

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from ...models.inputs.scenario import Autoscaler, Expander, NodeGroup
 from ...models.kubernetes.node import ZONE, Node
+from ..crowds import MOST_NODES
 from ..one_object import object_in
 
 if TYPE_CHECKING:
@@ -70,4 +71,6 @@ def _group(section: Section) -> NodeGroup:
     section.close()
     if not 0 <= group.least <= group.most:
         raise section.fault("min", f"must be between 0 and max, not {group.least}")
+    if group.least > MOST_NODES:
+        raise section.fault("min", f"must be at most {MOST_NODES}, not {group.least}")
     return group

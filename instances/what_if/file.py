@@ -58,7 +58,11 @@ def load_profile(path: str) -> dict[str, Any]:
     InputError
         For what is none.
     """
-    file, content = read_file(path, "one KubeSchedulerConfiguration")
+    return parse_profile(*read_file(path, "one KubeSchedulerConfiguration"))
+
+
+def parse_profile(file: str, content: bytes) -> dict[str, Any]:
+    """Parse the content of a file as `load_profile` does."""
     raw = plain(the_document(file, content, "a KubeSchedulerConfiguration"))
     section = Section(file, "", raw)
     if section.text("kind", "") != "KubeSchedulerConfiguration":

@@ -23,8 +23,13 @@ from ..kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 Scheduler = Literal["optimal", "greedy"]
 
 
+MOST_RUNS: Final = 100_000
+
+
 def _counted(value: Any) -> Any:
     """A number of seeds stands for the seeds from 0 on."""
+    if isinstance(value, int) and value > MOST_RUNS:
+        raise ValueError(f"must be at most {MOST_RUNS}, not {value}")
     return tuple(range(value)) if isinstance(value, int) and not isinstance(value, bool) else value
 
 
@@ -235,6 +240,21 @@ class StudyFile(StudyPart):
     seeds: Seeds = (0,)
     time_limit: float = Field(default=60.0, gt=0)
     threads: int = Field(default=1, ge=1, le=10_000)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _few_seeds(cls, data: Any) -> Any:
+        """Refuse counts that are too large together, before any is expanded."""
+        sources = data.get("instances") if isinstance(data, dict) else None
+        counts = [s.get("seeds") for s in sources if isinstance(s, dict)] if isinstance(sources, list) else []
+        if (total := sum(count for count in counts if isinstance(count, int))) > MOST_RUNS:
+            raise ValueError(f"instances: must have at most {MOST_RUNS} seeds in total, not {total}")
+        return data
+
+    @property
+    def runs_per_instance(self) -> int:
+        """The number of runs of each instance."""
+        return len(self.variants) * sum(len(self.seeds) if s == "optimal" else 1 for s in self.schedulers)
 
     @model_validator(mode="after")
     def _each_once(self) -> Self:

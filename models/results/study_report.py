@@ -32,6 +32,7 @@ class GreedyShare(PlanModel):
     inadmissible: int
     lowest: float | None
     highest: float | None
+    scheduler: str = "greedy"
 
 
 class TierGap(PlanModel):
@@ -46,7 +47,7 @@ class TierGap(PlanModel):
     unproven : int
         Of these, those where the tier or one above it is not proven: the gap is to the best known plan.
     mean, low, high : float
-        Mean gap, and the ends of its confidence interval, in the tier's own unit.
+        Mean gap, and the ends of its confidence interval, in the tier's own unit. One sample has no interval.
     largest : int
     """
 
@@ -58,9 +59,10 @@ class TierGap(PlanModel):
     n: int
     unproven: int
     mean: float
-    low: float
-    high: float
+    low: float | None
+    high: float | None
     largest: int
+    scheduler: str = "greedy"
 
 
 class Contest(PlanModel):

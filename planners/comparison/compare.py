@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 
 from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
 from ...models.progress import unwatched
+from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
@@ -88,13 +89,25 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     return found
 
 
-def _first_worse(before: Iterable[Tier], after: Iterable[Tier]) -> str | None:
-    """Compare vectors as `first_changed` does."""
-    changed = first_changed({tier.name: tier.value for tier in before}, after)
+def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
+    """Compare vectors as `first_changed` does. If a priority is gone, placing fewer pods is worse too."""
+    names = {tier.name for tier in after}
+    gone = [t.model_copy(update={"value": 0}) for t in before if t.name not in names and _is_placement(t)]
+    every = sorted((*after, *gone), key=lambda tier: importance(tier.name))
+    changed = first_changed({tier.name: tier.value for tier in before}, every)
     if changed is None or not is_worse(*changed):
-        return None
+        then, now = (sum(t.value for t in tiers if _is_placement(t)) for tiers in (before, after))
+        return (
+            f"{gone[0].name} is gone, and placed pods fell from {then} to {now}"
+            if gone and now < then
+            else None
+        )
     tier, was = changed
     return f"{tier.name} was {was} and is {tier.value}"
+
+
+def _is_placement(tier: Tier) -> bool:
+    return tier.name.startswith("scheduled[")
 
 
 def first_changed(before: Mapping[str, int], after: Iterable[Tier]) -> tuple[Tier, int] | None:

@@ -6,6 +6,7 @@ Only this module imports Dask, which comes with the extra `dask` and has no type
 from __future__ import annotations
 
 import logging
+import warnings
 from asyncio import wait_for
 from contextlib import contextmanager
 from importlib import import_module
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError, KubestowError
 from .base import Lost
+from .shipping import pack, pack_task, run_task
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -109,7 +111,8 @@ class DaskEngine:
         self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
-        [everywhere] = self._client.scatter([shared], broadcast=True, hash=False)
+        # A task, because the scheduler can repeat it; scattered data is lost with the last worker.
+        everywhere = self._submit(bytes, pack(shared))
         waiting = enumerate(pieces)
         working: dict[str, tuple[int, Any]] = {}
         done = import_module("distributed").as_completed(loop=self._client.loop)
@@ -120,7 +123,7 @@ class DaskEngine:
                     if following is None:
                         break
                     number, piece = following
-                    future = self._client.submit(_work, work, everywhere, piece, pure=False)
+                    future = self._submit(run_task, everywhere, pack_task(work, piece))
                     working[future.key] = number, future
                     done.add(future)
                 if not working:
@@ -130,6 +133,11 @@ class DaskEngine:
                 yield number, _result(future)
         except KeyboardInterrupt:
             self._client.cancel([future for _, future in working.values()])
+
+    def _submit(self, *call: Any) -> Any:
+        with warnings.catch_warnings():
+            warnings.filterwarnings("ignore", "Sending large graph")
+            return self._client.submit(*call, pure=False)
 
 
 def _result(future: Any) -> Any:
@@ -143,7 +151,3 @@ def _result(future: Any) -> Any:
         raise KeyboardInterrupt from None
     except import_module("distributed").scheduler.KilledWorker as error:
         return Lost(InternalError(f"a worker of Dask was lost: {error}"))
-
-
-def _work(work: Work, shared: Any, piece: Any) -> Any:
-    return work(shared, piece, lambda news: None)

@@ -128,6 +128,10 @@ class Processes:
                 os.kill(process.pid, signal.SIGINT)
 
     def _start(self, work: Work, shared: Any, number: int, piece: Any) -> None:
+        if self._context.get_start_method() != "fork":
+            from .shipping import pack, pack_task, run_task
+
+            work, shared, piece = run_task, pack(shared), pack_task(work, piece)
         ours, theirs = self._context.Pipe(duplex=False)
         process = self._context.Process(target=_serve, args=(theirs, work, shared, piece), daemon=True)
         # A process that has no handler of its own yet would take Ctrl-C for its parent.

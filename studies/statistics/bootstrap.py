@@ -40,8 +40,9 @@ class Bootstrap:
         different, times = np.unique(np.asarray(values, dtype=float), return_counts=True)
         # How often each value is drawn is multinomial, and there are far fewer values than cases.
         n = times.sum()
-        drawn = np.random.default_rng(self.seed).multinomial(n, times / n, size=self.resamples)
-        means = drawn @ different / n
+        random = np.random.default_rng(self.seed)
+        batches = (min(1000, left) for left in range(self.resamples, 0, -1000))  # bounds the memory
+        means = np.concatenate([random.multinomial(n, times / n, size) @ different / n for size in batches])
         tail = (1 - self.confidence) / 2
         low, high = np.quantile(means, [tail, 1 - tail])
         return float(low), float(high)

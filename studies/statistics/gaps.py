@@ -35,11 +35,11 @@ class _Gap(NamedTuple):
 
 def gaps(answers: Sequence[Answer], bootstrap: Bootstrap) -> tuple[TierGap, ...]:
     """Return the gap of each tier by variant and family, in the order in which they come first."""
-    grouped: dict[tuple[str, str, str], list[_Gap]] = {}
+    grouped: dict[tuple[str, str, str, str], list[_Gap]] = {}
     for answer in answers:
         if answer.greedy.first.admissible:
             for gap in _gaps(answer):
-                key = answer.variant, answer.family, gap.row.tier or ""
+                key = answer.scheduler, answer.variant, answer.family, gap.row.tier or ""
                 grouped.setdefault(key, []).append(gap)
     return tuple(_summary(*key, found, bootstrap) for key, found in grouped.items())
 
@@ -55,13 +55,16 @@ def _gaps(answer: Answer) -> Iterator[_Gap]:
             return
 
 
-def _summary(variant: str, family: str, tier: str, found: Sequence[_Gap], bootstrap: Bootstrap) -> TierGap:
+def _summary(
+    scheduler: str, variant: str, family: str, tier: str, found: Sequence[_Gap], bootstrap: Bootstrap
+) -> TierGap:
     sizes = [gap.size for gap in found]
-    low, high = bootstrap.interval(sizes)
+    low, high = bootstrap.interval(sizes) if len(sizes) > 1 else (None, None)
     priority = _PRIORITY.search(tier)
     return TierGap(
         variant=variant,
         family=family,
+        scheduler=scheduler,
         tier=tier,
         priority=int(priority[1]) if priority else None,
         sense=found[0].row.sense or "max",

@@ -25,8 +25,10 @@ if TYPE_CHECKING:
 def shares(answers: Sequence[Answer]) -> tuple[GreedyShare, ...]:
     """Return the share for each variant, as a whole and by family where it has several."""
     found = []
-    for variant in dict.fromkeys(answer.variant for answer in answers):
-        of_variant = [answer for answer in answers if answer.variant == variant]
+    for variant, scheduler in dict.fromkeys((answer.variant, answer.scheduler) for answer in answers):
+        of_variant = [
+            answer for answer in answers if (answer.variant, answer.scheduler) == (variant, scheduler)
+        ]
         families = list(dict.fromkeys(answer.family for answer in of_variant))
         for family in (None, *families) if len(families) > 1 else families:
             among = [answer for answer in of_variant if family in (None, answer.family)]
@@ -42,6 +44,7 @@ def _share(variant: str, family: str | None, answers: Sequence[Answer]) -> Greed
     return GreedyShare(
         variant=variant,
         family=family,
+        scheduler=answers[0].scheduler,
         n=n,
         optimal=optimal,
         behind=n - len(equal),

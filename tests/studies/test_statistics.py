@@ -117,7 +117,7 @@ def test_a_lower_tier_counts_where_the_tiers_above_agree():
     answers = answers_of(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
     first, second = gaps(answers, Bootstrap())
     assert (first.n, first.mean, first.largest, first.priority) == (2, 1.0, 2, 10)
-    assert (second.n, second.mean, second.low, second.high, second.priority) == (1, 3.0, 3.0, 3.0, 10)
+    assert (second.n, second.mean, second.low, second.high, second.priority) == (1, 3.0, None, None, 10)
 
 
 def test_a_gap_to_a_plan_that_is_not_proven_is_counted_as_such():

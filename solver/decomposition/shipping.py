@@ -1,0 +1,52 @@
+"""Tasks for processes that share no memory with this one. Users' plugins travel with each task."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+import cloudpickle
+
+from ...models.errors import KubestowError
+from ..extensions import ACTIVE, Extension, using
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .base import Work
+
+
+def pack(value: object) -> bytes:
+    """Serialise a value, including functions and classes that a script or notebook defines."""
+    try:
+        return bytes(cloudpickle.dumps(value))
+    except Exception as error:  # users' objects may raise anything
+        raise KubestowError(
+            f"a plugin or scheduler cannot be sent to a worker: {error}; make it picklable"
+        ) from None
+
+
+def unpack(content: bytes) -> Any:
+    """Reverse `pack`."""
+    try:
+        return cloudpickle.loads(content)
+    except (ImportError, AttributeError) as error:
+        raise KubestowError(f"a worker cannot load its task: {error}; install the same code there") from None
+
+
+def pack_task(work: Work, piece: Any) -> bytes:
+    """Serialise a piece of work with the plugins that are registered now."""
+    return pack((ACTIVE, work, piece))
+
+
+def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda news: None) -> Any:
+    """Run the result of `pack_task` on packed shared data."""
+    extensions, work, piece = unpack(task)
+    with using(extensions):
+        return work(_unpack_once(shared, *extensions), piece, report)
+
+
+@lru_cache(maxsize=1)
+def _unpack_once(shared: bytes, *extensions: Extension) -> Any:
+    """Keep shared data between tasks, because it caches the cluster index. That depends on the plugins."""
+    return unpack(shared)
