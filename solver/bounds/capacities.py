@@ -4,7 +4,7 @@ Every admissible plan satisfies, for each dimension d and node n,
 
     Σ_c demand[c, d]·placed[c, n] − Σ_{v on n} release[v, d]·evicted[v] <= max(free[d, n], 0)
 
-Demands that cannot be counted (shared volumes, shared devices, alternatives) are left out, and releases are
+Demands that cannot be counted (shared volumes, shared devices) are left out, and releases are
 rounded up, so the rows are a relaxation whatever else constrains the round.
 """
 
@@ -102,12 +102,15 @@ def _volumes(problem: Problem) -> Iterator[_Dimension]:
             yield _Dimension(free, demand, release)
 
 
-def _wants(devices: DeviceProblem, cls: PodClass) -> tuple[list[Want], bool]:
-    """Return the private requests for a fixed number of devices, and whether the class has no others."""
+def _wants(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequence[Want]], bool]:
+    """Return the alternatives of each private request for a number of devices, and whether that is all."""
     keys = devices.private.get(cls.pod, ())
-    requests = [request for key in keys for request in devices.spec(key).requests]
-    exact = [r.wants[0] for r in requests if len(r.wants) == 1]
-    wants = [w for w in exact if w.selection is not None and not (w.all_devices or w.admin)]
+    requests = [request.wants for key in keys for request in devices.spec(key).requests]
+    wants: list[Sequence[Want]] = [
+        each
+        for each in requests
+        if each and not any(w.selection is None or w.all_devices or w.admin for w in each)
+    ]
     claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
     return wants, len(wants) == len(requests) and len(keys) == len(claims) and not cls.served
 
@@ -121,13 +124,15 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
         wants, complete = _wants(devices, cls)
         if not complete:
             uncounted.add(cls.index)
-        for want in wants:
-            if (key := id(want.selection)) not in selected:
-                nodes = range(problem.cluster.n_nodes)
+        for alternatives in wants:
+            if (key := tuple(id(want.selection) for want in alternatives)) not in selected:
                 selected[key] = frozenset(
-                    (n, devices.kind(d).index) for n in nodes for d in devices.matching(want, n)
+                    (node, devices.kind(device).index)
+                    for want in alternatives
+                    for node in range(problem.cluster.n_nodes)
+                    for device in devices.matching(want, node)
                 )
-            wanted.setdefault(selected[key], Counter())[cls.index] += want.count
+            wanted.setdefault(selected[key], Counter())[cls.index] += min(w.count for w in alternatives)
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     for pairs, counts in wanted.items():
         if any(k in uncountable for _, k in pairs):

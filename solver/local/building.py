@@ -52,7 +52,7 @@ class _Builder:
         self._problem, self._end = problem, end
         self._weights = {name: 1 << TIER_BITS * k for k, name in enumerate(reversed(names))}
         self._forbidden = 1 << TIER_BITS * len(names)
-        self._rules = rules_by_pod(problem)
+        self._rules = rules_by_pod(problem, self._weights[tiers.FALLBACK])
         self._regions: dict[bytes, Region] = {}
         self._capacities = capacities = capacities_of(problem)
         self._total = np.maximum(capacities.free, 0).T.copy()

@@ -57,10 +57,7 @@ def repair(layout: Layout) -> None:
 def _breaks_a_rule(item: Item) -> bool:
     if item.gang and item.gang.present < item.gang.quorum:
         return True
-    return item.rules is not None and any(
-        carries and spread.counts.get(spread.domain[item.node], 0) > spread.least + spread.skew
-        for spread, _, carries in item.rules.spreads
-    )
+    return item.exceeds_skew(hard=True)
 
 
 def _put_back(layout: Layout, victim: Item) -> None:

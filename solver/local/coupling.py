@@ -10,7 +10,7 @@ import numpy as np
 from ...encoders.topology_spread import spread_groups
 from ...framework.index.ports import conflict
 from ...framework.rules.affinity_groups import term_groups, term_matcher
-from ...framework.rules.spread import hard_constraints
+from ...framework.rules.spread import fallen_back_constraints, hard_constraints
 from .items import Rules, Spread
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ...framework.vocabulary.arrays import Bools
 
 
-def rules_by_pod(problem: Problem) -> dict[int, Rules]:
+def rules_by_pod(problem: Problem, fallback_weight: int) -> dict[int, Rules]:
     """Return the rules of each pod class and victim class that has any, by its representative pod."""
     cluster = problem.cluster
     found: dict[int, Rules] = defaultdict(Rules)
@@ -42,11 +42,16 @@ def rules_by_pod(problem: Problem) -> dict[int, Rules]:
                 found[pod].marks.append(tally)
             for pod in pods[avoiding[cluster.unit_of[pods]]].tolist():
                 found[pod].avoids.append(tally)
-    for group in spread_groups(problem, hard_constraints):
+    kinds = (hard_constraints, 0), (fallen_back_constraints, fallback_weight)
+    for group, weight in (
+        (group, weight) for kind, weight in kinds for group in spread_groups(problem, kind)
+    ):
         ids = np.where(group.eligible, group.domain_of, -1)
         totals = np.bincount(ids[ids >= 0], group.matching.fixed[ids >= 0])
         counts = {d: int(totals[d]) for d in group.domains}
-        spread = Spread(ids.tolist(), counts, group.constraint.max_skew, from_zero=group.counts_from_zero)
+        spread = Spread(
+            ids.tolist(), counts, group.constraint.max_skew, from_zero=group.counts_from_zero, weight=weight
+        )
         matching = {c.pod for c in group.matching.classes} | {v.pod for v in group.matching.victims}
         carriers = {c.pod for c in group.carriers}
         for pod in matching | carriers:

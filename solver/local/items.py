@@ -35,12 +35,18 @@ class Budget:
 
 
 class Spread:
-    """A hard topology spread constraint, judged as if all victims left before the first binding."""
+    """A topology spread constraint, judged as if all victims left before the first binding.
 
-    __slots__ = ("carriers", "counts", "domain", "from_zero", "histogram", "least", "peaks", "skew")
+    It is hard if `weight` is 0. Otherwise it has fallen back, and each pod beyond maxSkew costs that much.
+    """
 
-    def __init__(self, domain: list[int], counts: dict[int, int], skew: int, *, from_zero: bool) -> None:
+    __slots__ = ("carriers", "counts", "domain", "from_zero", "histogram", "least", "peaks", "skew", "weight")
+
+    def __init__(
+        self, domain: list[int], counts: dict[int, int], skew: int, *, from_zero: bool, weight: int = 0
+    ) -> None:
         self.domain, self.counts, self.skew, self.from_zero = domain, counts, skew, from_zero
+        self.weight = weight
         self.carriers = dict.fromkeys(counts, 0)
         self.histogram = Counter(counts.values())
         self.peaks: dict[int, int] = {}  # the histogram of the domains that have a new carrier
@@ -66,8 +72,17 @@ class Spread:
             self.least = new
 
     def holds(self) -> bool:
-        """Whether every domain with a new carrier is within maxSkew."""
-        return not self.peaks or max(self.peaks) <= self.least + self.skew
+        """Whether every domain with a new carrier is within maxSkew, or need not be."""
+        return bool(self.weight) or not self.peaks or max(self.peaks) <= self.least + self.skew
+
+    def exceeded(self, node: int) -> bool:
+        """Whether a node's domain is beyond maxSkew."""
+        return self.counts.get(self.domain[node], 0) > self.least + self.skew
+
+    def cost(self) -> int:
+        """Return the cost of the pods beyond maxSkew."""
+        limit = self.least + self.skew
+        return self.weight * sum([(count - limit) * n for count, n in self.peaks.items() if count > limit])
 
 
 @dataclass(slots=True, eq=False)
@@ -142,6 +157,13 @@ class Item:
     node: int = OUT
     pinned: bool = False
     units: int = 0
+
+    def exceeds_skew(self, *, hard: bool) -> bool:
+        """Whether a placed pod is beyond the maxSkew of one of its hard, or fallen-back, constraints."""
+        return self.rules is not None and any(
+            carries and hard != bool(spread.weight) and spread.exceeded(self.node)
+            for spread, _, carries in self.rules.spreads
+        )
 
     def marginal_cost(self) -> int:
         """Return the cost of the item being `OUT`, given all other items."""

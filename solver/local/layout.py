@@ -79,7 +79,7 @@ class Layout:
                 return False
         if item.rules:
             for spread, matches, carries in item.rules.spreads:
-                d = spread.domain[node]
+                d = -1 if spread.weight else spread.domain[node]
                 if (
                     d >= 0
                     and (carries or spread.carriers[d])
@@ -114,7 +114,7 @@ class Layout:
                     self.cost -= budget.weight
                 budget.left += 1
         if item.rules or item.gang:
-            _count(item, node, 1)
+            self.cost += _count(item, node, 1)
 
     def take(self, item: Item) -> None:
         """Take an item off its node."""
@@ -135,7 +135,7 @@ class Layout:
                 if budget.left < 0:
                     self.cost += budget.weight
         if item.rules or item.gang:
-            _count(item, node, -1)
+            self.cost += _count(item, node, -1)
 
     def undo(self, length: int = 0) -> None:
         """Revert the changes after the first `length` entries of the log."""
@@ -193,12 +193,17 @@ class Layout:
         ]
 
 
-def _count(item: Item, node: int, by: int) -> None:
+def _count(item: Item, node: int, by: int) -> int:
+    """Update the counters of an item; return the change in the cost of fallen-back spread."""
+    change = 0
     if item.rules:
         for counts, domain in item.rules.marks:
             counts[domain[node]] += by
         for spread, matches, carries in item.rules.spreads:
+            change -= spread.weight and spread.cost()
             spread.change(node, by * matches, by * carries)
+            change += spread.weight and spread.cost()
     if gang := item.gang:
         gang.present += by
         gang.region = gang.region_of.get(node) if gang.present else None
+    return change

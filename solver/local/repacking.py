@@ -24,7 +24,7 @@ _EXCHANGE: Final = 0.5
 
 
 class Repacker:
-    """Makes ruin-and-recreate moves, none of which increases the cost.
+    """Makes ruin-and-recreate moves; the caller commits or undoes them.
 
     Parameters
     ----------

@@ -58,7 +58,7 @@ class Descent:
         self.stopped = True
 
     def costs(self) -> list[int]:
-        """Return the cost of each tier: pods not placed, violations or evictions."""
+        """Return the cost of each tier: pods not placed, violations, evictions or skew."""
         return [self.layout.cost >> shift & (1 << TIER_BITS) - 1 for shift in self._shifts]
 
     def open_tiers(self) -> list[int]:
@@ -121,7 +121,7 @@ class Descent:
         return layout.cost < before
 
     def _seeds(self, focus: int | None) -> list[list[Item]]:
-        """Return the items that are `OUT`, for each open tier. Tier -1 holds those beyond a hard limit."""
+        """Return the items that cost in each open tier. Tier -1 is for hard limits, the last for fallback."""
         wanted = (k for k in self.open_tiers() if focus in (None, k))
         found: dict[int, list[Item]] = {k: [] for k in (-1, *wanted)}
         last = len(self._shifts) - 1
@@ -130,6 +130,8 @@ class Descent:
                 for cost in {item.marginal_cost(), item.weight}:
                     if (tier := last - (cost.bit_length() - 1) // TIER_BITS) in found:
                         found[tier].append(item)
+            elif last in found and not item.pinned and item.exceeds_skew(hard=False):
+                found[last].append(item)
         return [items for items in found.values() if items]
 
     def _step(self, seeds: Sequence[Item], shift: int) -> None:
@@ -138,14 +140,14 @@ class Descent:
         if other.size < item.size:
             item = other
         sacrifice = None
-        if draw < _REARRANGE or item.node != OUT:
+        if draw < _REARRANGE or item.node == item.home != OUT:
             if (neighbour := self._neighbour(item)) is None:
                 return
             item = neighbour
             if draw < _REPACK and not item.gang:
                 self._repack(item, shift)
                 return
-        elif draw < _REARRANGE + _EXCHANGE:
+        elif draw < _REARRANGE + _EXCHANGE and item.node == OUT:
             drawn = (chains.pick(self._peers[item.weight]) for _ in range(8))
             gain = item.marginal_cost()
             peers = [i for i in drawn if i.node != OUT and not i.pinned and i.marginal_cost() <= gain]
@@ -161,11 +163,11 @@ class Descent:
         layout.commit()
 
     def _repack(self, item: Item, shift: int) -> None:
-        layout = self.layout
+        layout, before = self.layout, self.layout.cost >> shift
         if self._repacker.move(item.region.nodes, []) is not None:
             for node in list(layout.touched):
                 self.chains.reprieve(node)
-            if not layout.consistent(vacant_nodes=shift > 0):
+            if layout.cost >> shift > before or not layout.consistent(vacant_nodes=shift > 0):
                 layout.undo()
         layout.commit()
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
+from ...framework.dra.ranks import first_available_ranks
 from ...framework.measures.group_rules import nodes_for_member
 from ...framework.measures.soft_constraints import has_soft_constraints
 from ...framework.rules.affinity_groups import groups_about
@@ -236,7 +237,7 @@ class _Relocation:
         return allowed
 
     def _move(self, edit: Edit) -> bool:
-        """Apply an edit if the filters pass and each victim keeps a preemptor."""
+        """Apply an edit if the filters pass, device choices are no worse, and victims keep a preemptor."""
         cluster, state = self._cluster, self._state
         before = {pod: (self._node(pod), self._devices(pod)) for pod in edit}
         for pod in edit:
@@ -247,7 +248,16 @@ class _Relocation:
                 break
             apply_moves(cluster, state, [Bind(pod, node)])
             done.append(pod)
-        if len(done) == len(edit) and all(self._has_preemptors(node) for node, _ in before.values()):
+        ranks = sum(
+            first_available_ranks(cluster, self._devices(pod)) - first_available_ranks(cluster, devices)
+            for pod, (_, devices) in before.items()
+            if devices
+        )
+        if (
+            len(done) == len(edit)
+            and ranks <= 0
+            and all(self._has_preemptors(node) for node, _ in before.values())
+        ):
             self.edits.append(edit)
             return True
         for pod in reversed(done):

@@ -42,8 +42,11 @@ def reprieve(plan: Candidate) -> None:
     trial = _Trial(plan)
     needed: set[Unit] = set()
     while units := [unit for unit in _units(plan) if unit not in needed]:
+        check = _NodeCheck(plan.cluster, plan.outcome)
         if len(plan.outcome.moves) > _FEW_STEPS:
-            units = list(filter(_NodeCheck(plan.cluster, plan.outcome).put_back, units))
+            units = list(filter(check.put_back, units))
+        else:
+            units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
         left = refused(units, trial.without)
@@ -78,8 +81,6 @@ class _Trial:
         if any(plan.revise(moves, chosen) for chosen in _device_choices(outcome)):
             return True
         if len(units) > 1 or len(outcome.moves) > _FEW_STEPS:
-            return False
-        if not _NodeCheck(plan.cluster, outcome).has_capacity(units[0][0]):
             return False
         claims = tuple(move.claim for move in moves if isinstance(move, Deallocate))
         rest = Assignment(outcome.placed, frozenset(outcome.victims) - staying, outcome.allocations, claims)

@@ -37,8 +37,8 @@ class LocalSearch:
     def __init__(self, state: SearchState) -> None:
         self._state, self._problem = state, state.problem
         self._random = Random(state.options.seed)
-        every = state.incumbent.valuation.tiers
-        self._names = [t.name for t in every if t.name == tiers.KEPT or tiers.OF_LEVEL.fullmatch(t.name)]
+        names = list(state.incumbent.valuation.by_name())
+        self._names = names[: names.index(tiers.FALLBACK) + 1]
         self._offsets = [trivial_bound(self._problem.cluster, name) for name in self._names]
         pending = len(self._problem.cluster.pending)
         self._patience = min(_PATIENCE, state.decisions) + _PATIENCE_PER_POD * pending
