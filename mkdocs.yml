@@ -76,6 +76,7 @@ nav:
       - fit.md
       - suggest.md
       - changes.md
+      - lifecycle.md
       - what-if.md
       - provision.md
       - consolidate.md

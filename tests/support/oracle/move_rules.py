@@ -1,0 +1,121 @@
+"""Every end state of moves in a tiny cluster, by brute force over the rules of docs/lifecycle.md.
+
+Only the filters and the pod factory are shared with the planners. The rounds have at most one budget, Job,
+gang and shared volume.
+"""
+
+from dataclasses import replace
+from random import Random
+
+from kubestow.framework.build import build_cluster
+from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.state.state import State
+from kubestow.models.lifecycle.node_factory import cordoned
+from kubestow.models.lifecycle.recreated import with_replacements
+from support.lifecycle import HOST, MEMBER, USES_DISK, ZONE, cluster, disk, gang, replicas, spread
+from support.what_if import budget, node, pod
+
+STAYS, AWAY = -2, -1
+
+
+def rules_round(seed):
+    """Draw three nodes, a workload and another pod, under a random mix of the move rules."""
+    rng = Random(f"move rules/{seed}")
+    objects = [
+        node(name, zone, rng.choice("234"))
+        for name, zone in zip("abc", rng.choice(["xxy", "xyy"]), strict=True)
+    ]
+    homes, template = rng.choice(["aa", "ab", "aab"]), {}
+    if rng.random() < 0.4:
+        template |= MEMBER
+        objects.append(gang(rng.randint(2, len(homes))))
+    if homes == "aa" and rng.random() < 0.7:
+        template |= USES_DISK
+        objects += disk()
+    if rng.random() < 0.2:
+        template |= spread(HOST, nodeTaintsPolicy="Honor")
+    job = {"kind": "Job", "backoffLimit": rng.randint(1, 2)} if rng.random() < 0.3 else {}
+    objects += replicas(homes, template=template, **job)
+    objects.append(
+        pod("other", rng.choice("abc"), "ReplicaSet/other", phase=rng.choice(["Running", "Pending"]))
+    )
+    if rng.random() < 0.6:
+        objects.append(budget(minAvailable=rng.randint(1, len(homes))))
+    if rng.random() < 0.3:
+        objects.append(
+            pod("vip", cpu="2", priority=9, labels={"app": "vip"}) | {"status": {"nominatedNodeName": "c"}}
+        )
+    return cluster(*objects)
+
+
+class EndStates:
+    """The search. A moment has one entry for each pod: STAYS, AWAY, or the node of its replacement."""
+
+    def __init__(self, snapshot, drained=""):
+        self.snapshot = snapshot
+        self.pods = [item for item in snapshot.pods if item.spec.node_name]
+        nodes = tuple(cordoned(item, on=item.name == drained) for item in snapshot.nodes)
+        added = with_replacements(replace(snapshot, nodes=nodes), [item.key for item in self.pods])
+        self.cluster = build_cluster(added.snapshot)
+        self.new = [self.cluster.pod_index[key] for key in added.replacement.values()]
+        self.homes = [self.cluster.node_index[item.spec.node_name] for item in self.pods]
+
+    def __iter__(self):
+        """Yield the nodes in use and the moved pods of each end state."""
+        todo, seen = [((STAYS,) * len(self.pods), False)], set()
+        while todo:
+            if (at := todo.pop()) in seen:
+                continue
+            seen.add(at)
+            moment, forming = at
+            if AWAY not in moment and not forming:
+                yield set(self.nodes(moment)), [p for p, n in zip(self.pods, moment, strict=True) if n >= 0]
+            for k, place in enumerate(moment):
+                if place == STAYS and not forming and self.may_evict(moment, k):
+                    todo.append(((*moment[:k], AWAY, *moment[k + 1 :]), False))
+                for n in self.targets(moment, k) if place == AWAY else ():
+                    after = (*moment[:k], n, *moment[k + 1 :])
+                    todo.append(
+                        (after, self.below_quorum(after) if self.pods[k].spec.scheduling_group else forming)
+                    )
+
+    def nodes(self, moment, field="containers"):
+        """The node of each placed pod that has a field in its spec."""
+        rows = zip(self.pods, self.homes, moment, strict=True)
+        return [
+            home if n == STAYS else n for item, home, n in rows if n != AWAY and getattr(item.spec, field)
+        ]
+
+    def below_quorum(self, moment):
+        return (
+            len(self.nodes(moment, "scheduling_group"))
+            < self.snapshot.pod_groups[0].spec.scheduling_policy.gang.min_count
+        )
+
+    def may_evict(self, moment, k):
+        rows, item = list(zip(self.pods, moment, strict=True)), self.pods[k]
+        failed = sum(n != STAYS for p, n in rows if p.metadata.controller.kind == "Job")
+        if item.metadata.controller.kind == "Job" and failed >= self.snapshot.jobs[0].spec.backoff_limit:
+            return False
+        healthy = sum(n >= 0 or (n == STAYS and p.status.phase == "Running") for p, n in rows)
+        return item.status.phase == "Pending" or all(
+            healthy > b.spec.min_available for b in self.snapshot.pod_disruption_budgets
+        )
+
+    def targets(self, moment, k):
+        state, spec = State.initial(self.cluster, nominations=True), self.pods[k].spec
+        for j, n in enumerate(moment):
+            if n != STAYS:
+                state.remove(j)
+            if n >= 0:
+                state.place(self.new[j], n)
+        zones = [item.metadata.labels[ZONE] for item in self.snapshot.nodes]
+        for n in (
+            framework_for(self.cluster, self.new[k]).bindable(state, self.new[k], nominated=True).tolist()
+        ):
+            detached = spec.volumes and set(self.nodes(moment, "volumes")) - {n}
+            split = spec.scheduling_group and {zones[m] for m in self.nodes(moment, "scheduling_group")} - {
+                zones[n]
+            }
+            if n != self.homes[k] and not detached and not split:
+                yield n
