@@ -1,9 +1,8 @@
-"""Changes as lines for a shell: kubectl commands that make them in a cluster.
+"""Changes as kubectl commands, one shell line each.
 
-What a pod asks for is fixed once it is made. Where the input has the workload that made a pod, its template
-is patched, and the workload makes its pods anew; a pod without one is replaced by itself, changed. Containers
-are never patched as a list, since what they have beyond resources is not read: `kubectl set resources`
-changes their requests.
+A pod's spec is immutable, so its workload's template is patched. Pods without a controller, and Jobs, whose
+template is immutable too, are replaced, but only after a server-side dry run has accepted the replacement.
+Containers are never patched as a list, because only their resources are read.
 
 Sources: kubernetes pkg/apis/core/validation (ValidatePodUpdate), kubectl patch, set resources, replace.
 """
@@ -11,41 +10,67 @@ Sources: kubernetes pkg/apis/core/validation (ValidatePodUpdate), kubectl patch,
 from __future__ import annotations
 
 import json
+import re
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod, Patch
+from ....models.kubernetes.controllers import Deployment
+from .change_sets import difference
+from .templates import as_submitted, owner_of, rebased
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....models.inputs.changes import Change, ChangeSet
     from ....models.kubernetes.meta import KubeObject
-    from ....models.kubernetes.pod import Pod
+    from ....models.kubernetes.pod import Pod, PodSpec
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
 
 _CONTAINERS: Final = ("containers", "initContainers")
+_JOB_LABELS: Final = dict.fromkeys(
+    prefix + name for prefix in ("", "batch.kubernetes.io/") for name in ("controller-uid", "job-name")
+)
+"""Removes the labels that the API server generates for a Job."""
+
+
+class _InvalidName(ValueError):
+    """A name that no cluster has, and that a shell or kubectl could misread."""
 
 
 def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
     """Return the commands, each once; a comment where there is none, for nodes that are to come."""
     lines: dict[str, None] = {}
     for change in change_set.changes:
-        lines.update(dict.fromkeys(_lines(snapshot, change)))
+        try:
+            lines.update(dict.fromkeys(_lines(snapshot, change)))
+        except _InvalidName as error:
+            lines[f"# no command: {_text(str(error))} is not a valid name"] = None
     return tuple(lines)
+
+
+def _name(name: str) -> str:
+    if not re.fullmatch(r"\w[\w.:-]*", name, re.ASCII):
+        raise _InvalidName(name)
+    return name
+
+
+def _text(text: str) -> str:
+    """Write a text into a comment: on one line, and quoted for interactive shells that have no comments."""
+    return quote(json.dumps(text)[1:-1])
 
 
 def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
     match change:
         case CordonNode(node, on):
-            yield f"kubectl {'cordon' if on else 'uncordon'} {quote(node)}"
+            yield f"kubectl {'cordon' if on else 'uncordon'} {_name(node)}"
         case DeletePod(target):
             yield f"kubectl delete pod {_named(target)} --grace-period=0 --force"
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
-            kind = "like " + source.removeprefix(LIKE) if source.startswith(LIKE) else f"of group {source}"
-            yield f"# add {count} node{plural} {kind}"
+            kind = "like" if source.startswith(LIKE) else "of group"
+            yield f"# add {count} node{plural} {kind} {_text(source.removeprefix(LIKE))}"
         case Patch(target, merge):
             yield from _patched(snapshot, target, merge)
 
@@ -53,7 +78,7 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
 def _named(target: str) -> str:
     """Write the name of an object `KIND/NAMESPACE/NAME` with its namespace as an option."""
     _, namespace, name = target.split("/", 2)
-    return f"{quote(name)} -n {quote(namespace)}"
+    return f"{_name(name)} -n {_name(namespace)}"
 
 
 def _patched(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> Iterator[str]:
@@ -72,7 +97,11 @@ def _patched(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> Itera
 
 
 def _merge(patch: Mapping[str, Any]) -> str:
-    return f"--type=merge -p {quote(json.dumps(_tidy(patch), separators=(',', ':')))}"
+    return f"--type=merge -p {_json(patch)}"
+
+
+def _json(value: Any) -> str:
+    return quote(json.dumps(_tidy(value), separators=(",", ":")))
 
 
 def _tidy(value: Any) -> Any:
@@ -107,33 +136,87 @@ def _limit(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
 
 
 def _pod(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
-    changed = {name: value for name, value in spec.items() if name not in (*_CONTAINERS, "resources")}
+    changed = as_submitted({name: value for name, value in spec.items() if name not in _CONTAINERS})
     if "priority" in changed:
-        value = changed.pop("priority")
         if not changed.get("priorityClassName"):
-            changed["priorityClassName"] = f"priority-{value}"
-            yield f"kubectl create priorityclass {changed['priorityClassName']} --value={value}"
-    amounts = list(_amounts(pod, spec))
-    owner = _owner(snapshot, pod)
-    if owner is not None:
-        where = f"{quote(owner.name)} -n {quote(owner.namespace)}"
-        if changed:
-            patch = {"spec": {"template": {"spec": changed}}}
-            yield f"kubectl patch {owner.kind.lower()} {where} {_merge(patch)}"
-        for container, asked in amounts:
-            what = f"{owner.kind.lower()} {where} -c {quote(container)}"
-            yield f"kubectl set resources {what} --requests={asked}"
-    elif changed.keys() == {"tolerations"} and not amounts:
-        yield f"kubectl patch pod {_named(f'pod/{pod.key}')} {_merge({'spec': changed})}"
+            changed["priorityClassName"] = f"priority-{changed['priority']}"
+            yield f"kubectl create priorityclass {changed['priorityClassName']} --value={changed['priority']}"
+        # Admission derives these from the class, and rejects other values.
+        changed |= {"priority": None, "preemptionPolicy": None}
+    requests = [
+        f"-c {_name(container)} --requests={quote(asked)}" for container, asked in _amounts(pod, spec)
+    ]
+    admitted, owner, controller = _raw(pod.spec), owner_of(snapshot, pod), pod.metadata.controller
+    if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
+        if controller:
+            yield f"# later pods of {_text(f'{controller.kind}/{controller.name}')} need the toleration too"
+        yield _tolerating(pod, admitted["tolerations"], changed["tolerations"])
+    elif owner:
+        patch = rebased(changed, as_submitted(admitted), _raw(owner.spec))
+        yield from _workload(owner.workload, pod, patch, requests)
+    elif controller:
+        edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
+        workload = _text(f"{controller.kind}/{controller.name}")
+        yield f"# change the pod template of {workload}, which is not in the input: {edits}"
     else:
-        steps = [f"kubectl get pod {_named(f'pod/{pod.key}')} -o yaml"]
-        if changed:
-            steps.append(f"kubectl patch --local -f - {_merge({'spec': changed})} -o yaml")
-        steps += [
-            f"kubectl set resources --local -f - -c {quote(container)} --requests={asked} -o yaml"
-            for container, asked in amounts
-        ]
-        yield " | ".join((*steps, "kubectl replace --force -f -"))
+        patches = (difference(admitted, as_submitted(admitted)), changed)
+        yield _replacement(pod, [{"spec": patch} for patch in patches if patch], requests)
+
+
+def _raw(spec: PodSpec) -> dict[str, Any]:
+    return spec.model_dump(mode="json", by_alias=True, exclude_none=True)
+
+
+def _object(item: KubeObject) -> str:
+    return f"{item.kind.lower()} {_name(item.name)} -n {_name(item.namespace)}"
+
+
+def _tolerating(pod: Pod, before: list[Any], after: list[Any]) -> str:
+    """Add tolerations in place. Existing ones must stay exactly as stored, so they are not rewritten."""
+    if not before:
+        return f"kubectl patch {_object(pod)} {_merge({'spec': {'tolerations': after}})}"
+    added = [{"op": "add", "path": "/spec/tolerations/-", "value": t} for t in after if t not in before]
+    return f"kubectl patch {_object(pod)} --type=json -p {_json(added)}"
+
+
+def _workload(
+    workload: KubeObject, pod: Pod, patch: Mapping[str, Any], requests: Sequence[str]
+) -> Iterator[str]:
+    where = _object(workload)
+    if parent := workload.metadata.controller:
+        yield f"# also change {_text(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
+    if workload.kind == "Job":
+        template = {"metadata": {"labels": _JOB_LABELS}, "spec": patch}
+        spec = {"selector": None, "manualSelector": None, "template": template}
+        yield f"# the template of a Job is immutable: this restarts {workload.name} from the beginning"
+        yield _replacement(workload, [{"metadata": {"labels": _JOB_LABELS}, "spec": spec}], requests)
+        return
+    commands = [f"kubectl patch {where} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
+    commands += [f"kubectl set resources {where} {request}" for request in requests]
+    if not isinstance(workload, Deployment):
+        # These controllers may keep the pending pod. The selector spares it if it has been bound meanwhile.
+        selector = f"metadata.name={_name(pod.name)},spec.nodeName="
+        delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
+        yield " && ".join((*commands, f"{delete} --wait=false"))
+        return
+    if workload.spec.replicas > 1 and workload.spec.strategy.type == "RollingUpdate":
+        yield f"# this rolls all pods of {workload.name}, which needs spare capacity or maxUnavailable"
+    yield from commands
+    if workload.spec.paused:
+        yield f"kubectl rollout resume {where}"
+
+
+def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]) -> str:
+    """Replace an object, if the server accepts the changed copy in a dry run under another name."""
+    edits = [f"kubectl get {_object(item)}"]
+    edits += [f"kubectl patch --local -f - {_merge(patch)}" for patch in patches]
+    edits += [f"kubectl set resources --local -f - {request}" for request in requests]
+    rename = f"kubectl patch --local -f - {_merge({'metadata': {'name': 'kubestow-dry-run'}})} -o json"
+    return (
+        f"new=$({' | '.join(f'{edit} -o json' for edit in edits)})"
+        f' && printf %s "$new" | {rename} | kubectl create --dry-run=server -f -'
+        ' && printf %s "$new" | kubectl replace --force -f -'
+    )
 
 
 def _amounts(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
@@ -146,21 +229,3 @@ def _amounts(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
             new = {name: amount for name, amount in asked.items() if old.get(name) != amount}
             if new:
                 yield item["name"], ",".join(f"{name}={amount}" for name, amount in sorted(new.items()))
-
-
-def _owner(snapshot: Snapshot, pod: Pod) -> KubeObject | None:
-    """Return the workload of the input whose template pods are made from: the Deployment of a ReplicaSet."""
-    found: KubeObject | None = None
-    item: KubeObject = pod
-    while (controller := item.metadata.controller) is not None:
-        key = f"{item.namespace}/{controller.name}"
-        known = {
-            "ReplicaSet": snapshot.replica_sets,
-            "Deployment": snapshot.deployments,
-            "StatefulSet": snapshot.stateful_sets,
-        }.get(controller.kind, ())
-        parent: KubeObject | None = next((each for each in known if each.key == key), None)
-        if parent is None:
-            break
-        found = item = parent
-    return found

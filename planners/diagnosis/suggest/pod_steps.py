@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.rules.spread import hard_constraints
 from ....models.inputs import step_costs
+from ....models.lifecycle.daemons import is_daemon
 from ..why.reasons import reasons_of
 from ..why.reasons.base import on_specs
 from .step import Step
@@ -63,6 +64,8 @@ def _lifting(asked: Asked, reason: Reason) -> Iterator[Step]:
     cost = None if kind is None else asked.costs.of(kind)
     if kind is None or cost is None:
         return
+    if kind == step_costs.NODE_AFFINITY and any(is_daemon(info.pod) for info in asked.subject.kinds):
+        return  # the controller pins the pod to its node; the term is not in the template
     where = asked.where if reason.kind == "taint" else reason.object
     text = reason.text
     if kind == step_costs.TOLERATION:

@@ -21,6 +21,7 @@ from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ..why.reasons.base import on_specs
 from .step import Request, Step
+from .templates import injected_containers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -67,10 +68,13 @@ def _lowering(asked: Asked, info: PodInfo) -> Iterator[Step]:
 
 
 def _amounts(asked: Asked, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
-    """Return what a pod asks for of a resource, and how much of that is its overhead."""
+    """Return what a pod asks for of a resource, and the fixed part: overhead and injected sidecars."""
     row = asked.subject.cluster.resources.index(resource)
     wanted = Fraction(int(info.request[row]), _UNITS[resource][0])
-    return wanted, info.pod.spec.overhead.get(resource, Fraction(0))
+    spec, injected = info.pod.spec, injected_containers(asked.snapshot, info.pod)
+    running = (*spec.containers, *(item for item in spec.init_containers if item.restart_policy == "Always"))
+    sidecars = sum(item.resources.requests.get(resource, 0) for item in running if item.name in injected)
+    return wanted, spec.overhead.get(resource, Fraction(0)) + sidecars
 
 
 def with_amount(asked: Asked, step: Step, amount: int) -> Step:
@@ -81,7 +85,8 @@ def with_amount(asked: Asked, step: Step, amount: int) -> Step:
     wanted, overhead = _amounts(asked, info, resource)
     left = amount * step.request.unit
     share = (left - overhead) / (wanted - overhead)
-    lift = on_specs(asked.subject.like(info), partial(_lowered, resource, share))
+    fixed = injected_containers(asked.snapshot, info.pod)
+    lift = on_specs(asked.subject.like(info), partial(_lowered, resource, share, fixed))
     return replace(step, text=_said(resource, wanted, left), lift=lift)
 
 
@@ -91,7 +96,7 @@ def _said(resource: str, before: Fraction, after: Fraction) -> str:
     return f"request {new} {resource} instead of {old}"
 
 
-def _lowered(resource: str, share: Fraction, spec: PodSpec) -> dict[str, Any]:
+def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpec) -> dict[str, Any]:
     """Lower the request of each container to the same share of it, in whole units."""
     finest = Fraction(1, 1000) if resource == "cpu" else Fraction(1)
 
@@ -105,6 +110,8 @@ def _lowered(resource: str, share: Fraction, spec: PodSpec) -> dict[str, Any]:
         return amounts.model_copy(update={"requests": less(amounts.requests)})
 
     def cheaper(container: Container) -> Container:
+        if container.name in fixed:
+            return container
         return container.model_copy(update={"resources": lowered(container.resources)})
 
     return {

@@ -1,0 +1,76 @@
+"""Carry a change of an admitted pod over to the spec from which the pod was created."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ....models.kubernetes.meta import KubeObject
+    from ....models.kubernetes.pod import Pod, PodSpec
+    from ....models.snapshot import Snapshot
+
+
+class Owner(NamedTuple):
+    """A workload, and the spec of its pod template."""
+
+    workload: KubeObject
+    spec: PodSpec
+
+
+def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
+    """Return the pod's topmost workload in the input, such as the Deployment of its ReplicaSet."""
+    workloads: dict[str, tuple[Any, ...]] = {
+        "ReplicaSet": snapshot.replica_sets,
+        "ReplicationController": snapshot.replication_controllers,
+        "Deployment": snapshot.deployments,
+        "StatefulSet": snapshot.stateful_sets,
+        "DaemonSet": snapshot.daemon_sets,
+        "Job": snapshot.jobs,
+    }
+    found, reference = None, pod.metadata.controller
+    while reference is not None:
+        key = f"{pod.namespace}/{reference.name}"
+        parent = next((item for item in workloads.pop(reference.kind, ()) if item.key == key), None)
+        if parent is None or parent.spec.template is None:
+            break
+        found, reference = Owner(parent, parent.spec.template.spec), parent.metadata.controller
+    return found
+
+
+def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
+    """Return the names of the containers that admission added, which no patch of the template reaches."""
+    owner = owner_of(snapshot, pod)
+    if owner is None or not owner.spec.containers:
+        return frozenset()
+    own = {item.name for item in (*owner.spec.containers, *owner.spec.init_containers)}
+    return frozenset(item.name for item in (*pod.spec.containers, *pod.spec.init_containers)) - own
+
+
+def as_submitted(value: Any) -> Any:
+    """Remove the selector terms that the API server derives from label keys: it rejects them in new pods."""
+    if isinstance(value, list):
+        return [as_submitted(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    derived = {(key, "In") for key in value.get("matchLabelKeys", ())}
+    derived |= {(key, "NotIn") for key in value.get("mismatchLabelKeys", ())}
+    if derived and (selector := value.get("labelSelector")):
+        terms = [t for t in selector.get("matchExpressions", ()) if (t["key"], t["operator"]) not in derived]
+        return {**value, "labelSelector": {**selector, "matchExpressions": terms}}
+    return {key: as_submitted(item) for key, item in value.items()}
+
+
+def rebased(patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[str, Any]) -> dict[str, Any]:
+    """Turn a merge patch of a pod into one of its template: lists gain and lose the same items."""
+    result = {}
+    for key, value in patch.items():
+        if isinstance(value, dict):
+            value = rebased(value, pod.get(key, {}), template.get(key, {}))
+        elif isinstance(value, list):
+            before = pod.get(key, [])
+            kept = [item for item in template.get(key, ()) if item in value or item not in before]
+            value = kept + [item for item in value if item not in before and item not in kept]
+        result[key] = value
+    return result
