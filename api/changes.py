@@ -145,6 +145,7 @@ def drain(
     """
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
+    from ..planners.apply.execution import with_execution
     from ..planners.disruption.moves.chosen import chosen_nodes
     from ..planners.disruption.moves.drain import DrainOptions
     from ..planners.disruption.moves.drain import drain as find_order
@@ -169,7 +170,7 @@ def drain(
     wanted = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     chosen = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=every)
     found = find_order(cluster.snapshot, chosen, wanted, options, progress, **hooks(progress))
-    return Advice(noted(found, cluster.notes))
+    return Advice(noted(with_execution(found, cluster.snapshot), cluster.notes))
 
 
 @collected()
@@ -202,6 +203,7 @@ def rebalance(
         Which pods may move beyond the rule, and which may not.
     """
     from ..models.moves import MoveOptions
+    from ..planners.apply.execution import with_execution
     from ..planners.disruption.rebalance.api import rebalance as search_moves
     from ..planners.disruption.rebalance.round import MoveWishes
 
@@ -216,7 +218,7 @@ def rebalance(
     )
     options, cluster = search_options(search), cluster_from(instance)
     found = search_moves(cluster.snapshot, wishes, options, progress, frontier=frontier, **hooks(progress))
-    return Advice(noted(found, cluster.notes))
+    return Advice(noted(with_execution(found, cluster.snapshot), cluster.notes))
 
 
 @collected()
@@ -289,6 +291,7 @@ def consolidate(
         As in `solve`.
     """
     from ..instances.what_if.apply import changed_by
+    from ..planners.apply.execution import with_execution
     from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
 
     catalogue, begin = _catalogue(node_groups), observer(progress).announce
@@ -297,7 +300,7 @@ def consolidate(
     found = cheapest_left(
         cluster.snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
     )
-    return Advice(noted(found, cluster.notes))
+    return Advice(noted(with_execution(found, cluster.snapshot), cluster.notes))
 
 
 def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue:

@@ -73,10 +73,13 @@ def greedy(
 
 
 def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
+    from ..planners.apply.preconditions import with_preconditions
+    from ..planners.apply.unsteered import cascade_notes
     from ..solver.plans.topology import topology
 
     domains = topology(solved, None if key is True else key) if key else None
-    return Solution(noted(solved.plan, cluster.notes), domains)
+    plan = with_preconditions(solved.plan, cluster.snapshot)
+    return Solution(noted(plan, (*cluster.notes, *cascade_notes(solved))), domains)
 
 
 def _limited(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:
@@ -107,6 +110,7 @@ def compare(
     **search: Unpack[Search],
 ) -> Compared | Upgraded:
     """Compare both schedulers, or kube-scheduler with its release `against`; `search` as in `solve`."""
+    from ..planners.apply.preconditions import with_preconditions
     from ..planners.comparison.compare import compare as compare_both
     from ..planners.comparison.upgrade import upgrade
 
@@ -115,7 +119,10 @@ def compare(
         found = compare_both(
             cluster.snapshot, options, progress, without_evictions=without_evictions, **hooks(progress)
         )
-        return Compared(noted(found, cluster.notes))
+        plans = {
+            key: with_preconditions(getattr(found, key), cluster.snapshot) for key in ("optimal", "greedy")
+        }
+        return Compared(noted(found.model_copy(update=plans), cluster.notes))
     version = release(against, "against")
     if without_evictions:
         raise KubestowError("against: cannot be combined with without_evictions")

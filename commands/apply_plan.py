@@ -3,11 +3,19 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Literal
 
 import click
 
 from .help import Command
 from .printing import Printing, printing
+
+
+def _parse_nodes(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
+    for value in values:
+        if not all(value.partition("=")):
+            raise click.BadParameter(f"{value!r} is not PLANNED=REAL")
+    return dict(value.split("=", 1) for value in values)
 
 
 @click.command(
@@ -27,24 +35,59 @@ Examples:
     type=click.Choice(["optimal", "greedy"]),
     help="Which plan, where PLAN is a document of `kubestow compare`.",
 )
+@click.option(
+    "--steering",
+    type=click.Choice(["gates", "cordons"]),
+    help="How moved pods reach their nodes. Gates need MutatingAdmissionPolicy; cordons stop all other "
+    "scheduling while the script runs.  [default: gates]",
+)
+@click.option(
+    "--node",
+    "nodes",
+    metavar="PLANNED=REAL",
+    multiple=True,
+    callback=_parse_nodes,
+    help="The real name of a node that a consolidation buys. May be repeated.",
+)
 @printing("script", "json", "yaml")
-def apply_plan(plan: str, scheduler: str | None, printing: Printing) -> None:
-    """Print what carries a plan out, request by request.
+def apply_plan(
+    plan: str,
+    scheduler: str | None,
+    steering: Literal["gates", "cordons"] | None,
+    nodes: dict[str, str],
+    printing: Printing,
+) -> None:
+    """Print the steps or the script that apply a plan.
 
-    PLAN is what `kubestow solve -o json` printed of a dump of a cluster, `-` for standard input. Evictions,
-    waits, claims, volumes and bindings come in the order of the plan's steps, as documents or as a script for
-    kubectl. The script only looks, unless it is run as `APPLY=1 sh plan.sh`; kubestow sends nothing itself.
+    PLAN is the JSON or YAML output of `solve`, `compare`, `drain`, `rebalance` or `provision --consolidate`
+    for a real cluster; `-` is standard input. kubestow itself sends nothing, and the script is a dry run
+    unless it is run as `APPLY=1 sh plan.sh` (docs/apply.md).
     """
-    from ..planners.apply.reading import read_plan
+    from ..planners.apply.move_reading import moves_in
+    from ..planners.apply.move_script import move_script
+    from ..planners.apply.operations import operations_of
+    from ..planners.apply.reading import plan_in, read_answer, with_known_nodes
     from ..planners.apply.requests import requests_of
+    from ..reports.apply import apply_report, operations_report
 
-    _, found = read_plan(plan, scheduler)
-    requests = requests_of(found)
+    file, document = read_answer(plan)
+    if moves := moves_in(file, document, steering or "gates", nodes):
+        if scheduler:
+            raise click.UsageError("--scheduler requires a plan of solve or compare")
+        if printing.output == "script":
+            click.echo(move_script(moves), nl=False)
+        else:
+            operations = operations_of(moves)
+            report = partial(operations_report, moves.instance, operations)
+            printing.emit([operation.document() for operation in operations], report)
+        return
+    if steering or nodes:
+        raise click.UsageError("--steering and --node require a drain, rebalance or consolidation answer")
+    found = plan_in(file, document, scheduler)
     if printing.output == "script":
         from ..planners.apply.script import script_of
 
-        click.echo(script_of(found.instance, requests), nl=False)
+        click.echo(script_of(found.instance, requests_of(with_known_nodes(found))), nl=False)
         return
-    from ..reports.apply import apply_report
-
+    requests = requests_of(found)
     printing.emit([request.document() for request in requests], partial(apply_report, found, requests))

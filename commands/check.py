@@ -10,6 +10,7 @@ import click
 from .group import INCOMPLETE
 from .help import Command
 from .inputs import clusters, complete_instance, input_options
+from .live import live_options
 from .printing import Printing, printing
 
 _ORDER: Final = "`kubestow check FILE [INSTANCE]` takes an earlier answer first, then what it was made from"
@@ -38,13 +39,14 @@ Examples:
 @click.argument("file", type=_Document(exists=True, dir_okay=False, allow_dash=True))
 @click.argument("instance", required=False, shell_complete=complete_instance)
 @printing("wide", "json", "yaml")
+@live_options
 @input_options
 def check(file: str, instance: str | None, printing: Printing, **choices: Any) -> None:
     """Check what a plan, or an answer of `explain --why`, claims: replay its steps, add up its sums.
 
-    FILE is a document of `solve`, `compare`, `explain --why`, `drain` or `rebalance`, in JSON or YAML; `-` is
-    standard input. INSTANCE is what it was made from, by default the one that it names. The model that made
-    it is not asked again. Exit code 1: a claim does not hold.
+    FILE is a document of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or
+    `provision --consolidate`, in JSON or YAML; `-` is standard input. INSTANCE is by default the input that
+    it names. A later snapshot, or --live, shows whether a plan is stale. Exit code 1: a claim does not hold.
     """
     from ..api import verification
     from ..models.errors import InputError
@@ -61,10 +63,10 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     if {"apiVersion", "kind"} <= document.keys():
         raise InputError(file, "", "", f"is a Kubernetes object, no earlier answer; {_ORDER}")
     check_version(file, document)
-    name = instance or instance_of(document)
-    if name is None:
+    name = instance if choices["live"] else instance or instance_of(document)
+    if name is None and not choices["live"]:
         raise click.UsageError(f"{file} does not name its INSTANCE: give one")
-    [(cluster, _)] = clusters((name,), choices)
+    [(cluster, _)] = clusters(() if name is None else (name,), choices)
     result = verification.check(document, cluster, name=file)
     printing.show(result, cluster)
     if not result.holds:

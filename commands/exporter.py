@@ -114,11 +114,14 @@ def exporter(
             try:
                 if _round(metrics, arguments, search, choices):
                     raise KeyboardInterrupt
-            except KubestowError as error:
+            except click.UsageError:
+                raise
+            except Exception as error:
                 if is_interrupt(error):
                     raise KeyboardInterrupt from None
                 metrics.failed()
-                complain(f"error: {error}")
+                kind = "" if isinstance(error, KubestowError) else f"{type(error).__name__}: "
+                complain(f"error: {kind}{error}")
             rest(max(0.0, interval - (time.monotonic() - start)))
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer
 
+from .node_precondition import NodePrecondition
 from .plan_model import DocumentModel, PlanModel
 from .plan_objects import PlanObjects
 from .search_point import SearchPoint
@@ -185,8 +186,9 @@ class Plan(DocumentModel):
     stats: Stats
     objects: PlanObjects | None = None
     unmet_soft_constraints: UnmetSoftConstraints | None = None
+    preconditions: tuple[NodePrecondition, ...] = ()
 
-    omitted_if_empty = ("limits", "unmet_soft_constraints")
+    omitted_if_empty = ("limits", "preconditions", "unmet_soft_constraints")
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""

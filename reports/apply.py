@@ -7,10 +7,21 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..models.plan import Plan
+from ..planners.apply.operations import Operation
 from ..planners.apply.request import Request
 from .layout import section
 from .section import Kind
 from .words import count
+
+
+def operations_report(instance: str, operations: Sequence[Operation]) -> RenderableType:
+    """Return the report of the operations that apply a move answer."""
+    rows = [(str(number), operation.about) for number, operation in enumerate(operations, start=1)]
+    return Group(
+        Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
+        Text("Nothing is sent; -o script prints a script for kubectl, which is a dry run unless APPLY=1"),
+        *section("Operations, in order", ("", "operation"), rows, (0,), "operations"),
+    )
 
 
 def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:

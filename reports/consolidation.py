@@ -5,6 +5,7 @@ from rich.text import Text
 
 from ..models.results.consolidation import Consolidation, ConsolidationPlan
 from .assumptions import assumptions_section
+from .execution import execution_lines
 from .layout import section
 from .provision import money, proof_of, value_of
 from .rebalance import protected_section
@@ -27,6 +28,7 @@ def consolidation_report(found: Consolidation) -> RenderableType:
         *_unmovable(found),
         *protected_section(found.protected),
         *assumptions_section(found.assumptions),
+        *execution_lines(found),
     )
 
 

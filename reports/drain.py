@@ -9,6 +9,7 @@ from rich.text import Text
 from ..framework.index.missing import readable
 from ..models.results.drain import Drain, InNameOrder, Obstacle
 from .assumptions import assumptions_section
+from .execution import execution_lines
 from .layout import section
 from .section import Kind
 from .words import count, listed
@@ -33,6 +34,7 @@ def drain_report(answer: Drain) -> RenderableType:
         *_stuck(answer.in_name_order),
         *_staying(answer),
         *assumptions_section(answer.assumptions),
+        *execution_lines(answer),
     )
 
 

@@ -12,6 +12,7 @@ from ..models import tiers
 from ..models.plan import Tier
 from ..models.results.rebalance import FrontPoint, Protected, Rebalance, Rebalancing
 from .assumptions import assumptions_section
+from .execution import execution_lines
 from .layout import section
 from .section import Kind
 from .view import EVERYTHING, View
@@ -33,6 +34,7 @@ def rebalance_report(found: Rebalance, view: View = EVERYTHING) -> RenderableTyp
         *_unmovable(found, view),
         *protected_section(found.protected),
         *assumptions_section(found.assumptions),
+        *execution_lines(found),
     )
 
 

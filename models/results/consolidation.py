@@ -6,7 +6,8 @@ from typing import Any, Literal
 
 from ..moves import Move, MoveStep
 from ..plan import Binding
-from ..plan_model import DocumentModel, PlanModel
+from ..plan_model import PlanModel
+from .execution import MoveAnswer
 from .provision import BoughtNodes, PurchaseTier
 from .rebalance import Protected, Unmovable
 
@@ -37,7 +38,7 @@ class ConsolidationPlan(PlanModel):
     batches: int
 
 
-class Consolidation(DocumentModel):
+class Consolidation(MoveAnswer):
     """What nodes that stand cost now, and what is left to pay when some are bought and some returned.
 
     `heuristic` is one node at a time: deleted, or replaced by a cheaper one. `priced` counts the nodes that

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Literal
 
 from ..moves import Batch, MoveStep
-from ..plan_model import DocumentModel, PlanModel
+from ..plan_model import PlanModel
+from .execution import MoveAnswer
 
 Verdict = Literal["possible", "impossible", "undecided"]
 """`possible` with steps that were replayed, `impossible` with a proof, `undecided` with neither."""
@@ -139,7 +140,7 @@ class DrainStats(PlanModel):
     interrupted: bool = False
 
 
-class Drain(DocumentModel):
+class Drain(MoveAnswer):
     """How nodes are emptied.
 
     Attributes

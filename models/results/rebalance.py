@@ -6,7 +6,8 @@ from typing import Literal
 
 from ..moves import Move, MoveStep
 from ..plan import Binding, Stats, Tier
-from ..plan_model import DocumentModel, PlanModel
+from ..plan_model import PlanModel
+from .execution import MoveAnswer
 
 MoveGoal = Literal["admit", "free-nodes", "cheapest", "spread", "pack"]
 """What moves are for (docs/rebalance.md)."""
@@ -63,7 +64,7 @@ class FrontPoint(PlanModel):
         return all(tier.proven for tier in self.tiers)
 
 
-class Rebalance(DocumentModel):
+class Rebalance(MoveAnswer):
     """What moves of running pods gain.
 
     `heuristic` is what users have today, called `rule`: one node at a time for nodes, kube-scheduler without

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
@@ -9,12 +10,14 @@ from pydantic import ValidationError
 from ...instances.parsing.documents import the_document
 from ...instances.parsing.files import read_file
 from ...models.errors import InputError
+from ...models.node_precondition import NodePrecondition
 from ...models.plan import Plan
 from ...models.plan_model import check_version
 from ...models.validation.creation.names import label_name, subdomain
+from .shell import node_facts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from ...models.plan_objects import PlanObjects
 
@@ -38,11 +41,22 @@ def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
     InputError
         For what is no plan, or one that may not or cannot be carried out.
     """
+    file, document = read_answer(path)
+    return file, plan_in(file, document, scheduler)
+
+
+def read_answer(path: str) -> tuple[str, dict[str, Any]]:
+    """Return a file's name and its document."""
     file, content = read_file(path, _WANTED)
     document = the_document(file, content, _WANTED)
     check_version(file, document)
     if not isinstance(document, dict):
         raise InputError(file, "", "", f"is not {_WANTED}")
+    return file, document
+
+
+def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
+    """Return the plan of a document; see `read_plan`."""
     if "before" in document and "after" in document:
         raise InputError(
             file, "", "", "is a comparison of two releases, and none of its plans is to be carried out"
@@ -62,7 +76,13 @@ def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
     refuse(file, plan)
-    return file, plan
+    return plan
+
+
+def with_known_nodes(plan: Plan) -> Plan:
+    """Require of a plan without preconditions at least that its target nodes exist."""
+    nodes = tuple(NodePrecondition(node=node) for node in dict.fromkeys(s.node for s in plan.steps) if node)
+    return plan.model_copy(update={"preconditions": plan.preconditions or nodes})
 
 
 def refuse(file: str, plan: Plan) -> None:
@@ -98,11 +118,31 @@ def refuse(file: str, plan: Plan) -> None:
             either = "must have either a volume or the node for which one is made"
             raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", either)
     for kind, key, uid in _named(plan, plan.objects):
-        namespace, _, name = ("", "", key) if kind in _OF_THE_CLUSTER else key.partition("/")
-        if wrong := ("" if kind in _OF_THE_CLUSTER else label_name(namespace)) or subdomain(name):
-            raise InputError(file, kind, "metadata.name", f"{key!r}: a name {wrong}")
-        if uid == "":
-            raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_DUMP}")
+        refuse_name(file, kind, key, uid)
+    refuse_nodes(file, plan.preconditions)
+
+
+def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:
+    """Raise InputError for a name that no API server accepts, or an empty uid."""
+    namespace, _, name = ("", "", key) if kind in _OF_THE_CLUSTER else key.partition("/")
+    if wrong := ("" if kind in _OF_THE_CLUSTER else label_name(namespace)) or subdomain(name):
+        raise InputError(file, kind, "metadata.name", f"{key!r}: a name {wrong}")
+    if uid == "":
+        raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_DUMP}")
+
+
+def refuse_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
+    """Raise InputError for preconditions that cannot have come from a cluster."""
+    for node in nodes:
+        refuse_name(file, "Node", node.node)
+        refuse_text(file, f"Node {node.node}", *(text for fact in node_facts([node]) for text in fact))
+
+
+def refuse_text(file: str, subject: str, *texts: str) -> None:
+    """Raise InputError for a text that would break the script's records."""
+    for text in texts:
+        if not re.fullmatch(r"[\w./:=-]*", text, re.ASCII):
+            raise InputError(file, subject, "", f"{text!r} is not a valid uid, owner, label or taint")
 
 
 def _unknown(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]:

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from ...models.node_precondition import NodePrecondition
 from .places import Place
 
 Verb = Literal["get", "create", "delete", "patch"]
@@ -48,6 +49,8 @@ class Request(BaseModel):
     if_refused : bool
         Whether the request is only made where the last eviction was answered 429.
     wait : Wait or None
+    precondition : NodePrecondition or None
+        For the check of a node: the state that it has to be in.
     place, subresource
         The same object for kubectl.
     """
@@ -65,6 +68,7 @@ class Request(BaseModel):
     may_refuse: bool = False
     if_refused: bool = False
     wait: Wait | None = None
+    precondition: NodePrecondition | None = None
     place: Place = Field(exclude=True)
     subresource: str = Field(default="", exclude=True)
 
@@ -77,6 +81,8 @@ class Request(BaseModel):
         found["body"] = self.body
         if self.expect is not None:
             found["expect"] = self.expect
+        if self.precondition is not None:
+            found["precondition"] = self.precondition.model_dump(by_alias=True, mode="json")
         if self.may_refuse:
             found["mayAnswer"] = TOO_MANY_REQUESTS
         if self.if_refused:

@@ -55,6 +55,18 @@ class _Applied:
         placed = self._plan.placed()
         for pod in self._pods.values():
             yield self._checked(pod, waits=pod.pod in placed)
+        for node in self._plan.preconditions:
+            place = Place.of("nodes", node.node)
+            yield Request(
+                step=None,
+                action="check",
+                about=f"check that node {node.node} and its pods are as planned",
+                verb="get",
+                path=place.path,
+                expect={"metadata": {"name": node.node}},
+                precondition=node,
+                place=place,
+            )
         for step in self._plan.asked():
             yield from self._step(self._numbers[id(step)], step)
 

@@ -6,123 +6,15 @@ POSIX sh; every text of the plan stands between quotes that `shlex` puts, so no 
 from __future__ import annotations
 
 import json
-from shlex import quote
+from shlex import join, quote
 from typing import TYPE_CHECKING, Final
 
+from .shell import assignment, library, node_facts
+
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from .request import Request, Until
-
-_PROLOGUE: Final = r"""#!/bin/sh
-# A scheduling round, step by step, as kubestow planned it. It uses kubectl and sends nothing by itself.
-#
-#   sh plan.sh            checks that the pods are those of the plan, and tells what would be done
-#   APPLY=1 sh plan.sh    does it; the first unexpected answer ends it
-#
-#   KUBECTL        the command, such as 'kubectl --context test'
-#   WAIT_SECONDS   how long a wait may last (600)
-#   POLL_SECONDS   how long to sleep between two looks (1)
-set -eu
-KUBECTL=${KUBECTL:-kubectl}
-APPLY=${APPLY:-0}
-WAIT_SECONDS=${WAIT_SECONDS:-600}
-POLL_SECONDS=${POLL_SECONDS:-1}
-refused=0
-
-fail() {
-  printf 'plan: %s\n' "$1" >&2
-  exit 1
-}
-
-# Whether a step is to be done; says what it is.
-doing() {
-  if [ "$APPLY" = 1 ]; then
-    printf '%s\n' "$1"
-  else
-    printf 'would %s\n' "$1"
-    return 1
-  fi
-}
-
-# look NAMESPACE OBJECT JSONPATH: print fields of an object, nothing where there is no such object
-look() {
-  if [ -n "$1" ]; then
-    $KUBECTL get "$2" --namespace "$1" --ignore-not-found --output "jsonpath=$3"
-  else
-    $KUBECTL get "$2" --ignore-not-found --output "jsonpath=$3"
-  fi
-}
-
-# check WORDS NAMESPACE OBJECT JSONPATH EXPECTED
-check() {
-  printf '%s\n' "$1"
-  found=$(look "$2" "$3" "$4") || fail "$1: kubectl failed"
-  [ "$found" = "$5" ] || fail "$1: it is not so any more ($found instead of $5)"
-}
-
-# create WORDS PATH BODY
-create() {
-  doing "$1" || return 0
-  printf '%s' "$3" | $KUBECTL create --raw "$2" -f - >/dev/null || fail "$1: refused"
-}
-
-# evict WORDS PATH BODY MAY_REFUSE: the eviction API may answer 429 where the plan says so
-evict() {
-  refused=0
-  doing "$1" || return 0
-  if answer=$(printf '%s' "$3" | $KUBECTL create --raw "$2" -f - 2>&1); then
-    return 0
-  fi
-  case $4$answer in
-    1*'(TooManyRequests)'*) refused=1 ;;
-    *) fail "$1: $answer" ;;
-  esac
-}
-
-# delete WORDS PATH BODY
-delete() {
-  doing "$1" || return 0
-  printf '%s' "$3" | $KUBECTL delete --raw "$2" -f - >/dev/null || fail "$1: refused"
-}
-
-# patch WORDS NAMESPACE OBJECT SUBRESOURCE TYPE BODY
-patch() {
-  doing "$1" || return 0
-  set -- "$1" "$2" "$3" --patch "$6" --type "$5" ${4:+--subresource "$4"}
-  words=$1 namespace=$2 object=$3
-  shift 3
-  if [ -n "$namespace" ]; then
-    set -- "$@" --namespace "$namespace"
-  fi
-  $KUBECTL patch "$object" "$@" >/dev/null || fail "$words: refused"
-}
-
-# if_refused FUNCTION WORDS ...: only where the last eviction was refused
-if_refused() {
-  if [ "$APPLY" != 1 ]; then
-    printf 'if that is refused, '
-  elif [ "$refused" != 1 ]; then
-    return 0
-  fi
-  "$@"
-}
-
-# await WORDS NAMESPACE OBJECT JSONPATH UNTIL TEXT: until the fields are (is) or are not (not) a text
-await() {
-  doing "$1" || return 0
-  end=$(($(date +%s) + WAIT_SECONDS))
-  while :; do
-    found=$(look "$2" "$3" "$4") || fail "$1: kubectl failed"
-    case $5 in
-      is) [ "$found" != "$6" ] || return 0 ;;
-      not) [ "$found" = "$6" ] || return 0 ;;
-    esac
-    [ "$(date +%s)" -lt "$end" ] || fail "$1: not within $WAIT_SECONDS seconds"
-    sleep "$POLL_SECONDS"
-  done
-}
-"""
 
 _TYPES: Final = {
     "application/strategic-merge-patch+json": "strategic",
@@ -145,10 +37,36 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
         What the plan is of.
     requests : sequence of Request
     """
-    lines = [_PROLOGUE, f"printf '%s\\n' {quote(f'plan of {name}')}"]
+    if any(request.precondition for request in requests):
+        return "\n".join(_guarded(name, requests)) + "\n"
+    lines = [library("common", "requests"), f"printf '%s\\n' {quote(f'plan of {name}')}"]
     lines += [_line(request) for request in requests]
     lines.append(_epilogue(requests))
     return "\n".join(lines) + "\n"
+
+
+def _guarded(name: str, requests: Sequence[Request]) -> Iterator[str]:
+    """Yield a script that checks the nodes first, and holds kube-scheduler back while it runs."""
+    nodes = {node.node: node for request in requests if (node := request.precondition)}
+    yield library("common", "guard", "requests")
+    yield assignment("EXPECTED", *map("|".join, node_facts(nodes.values())))
+    yield "check_pods() {"
+    yield from (f"  {_line(item)}" for item in requests if item.step is None and not item.precondition)
+    yield "}"
+    yield join(["begin", f"plan of {name}"])
+    if any(node.pods is None for node in nodes.values()):
+        yield "echo 'warning: this plan has no record of its nodes; run kubestow check --live first' >&2"
+    yield "check_pods"
+    yield join(["check_cluster", *nodes])
+    yield join(["hold_scheduler", *nodes])
+    for request in requests:
+        if request.path.endswith("/binding") and request.verb == "create":
+            bound = f"{request.body['metadata']['uid']} {request.body['target']['name']}"
+            place = request.place
+            yield f"{join(['unless_bound', place.namespace, place.argument, bound])} {_line(request)}"
+        elif request.step is not None:
+            yield _line(request)
+    yield "finish"
 
 
 def _epilogue(requests: Sequence[Request]) -> str:

@@ -10,11 +10,10 @@ from pydantic import ValidationError
 from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.plan import Comparison, Limits, Plan
-from ...models.results.drain import Drain
-from ...models.results.rebalance import Rebalance
 from .answers import Finding, check_answer
 from .comparisons import check_comparison
-from .moves import check_drain, check_rebalance
+from .move_answers import move_answer
+from .moves import check_moves
 from .plans import check_plan
 
 if TYPE_CHECKING:
@@ -29,7 +28,6 @@ _UNREAD: Final = {
     "suggest": {"answers", "othersMayWait"},
     "fit": {"podsPerCopy", "tried"},
     "provision": {"purchase", "heuristics"},
-    "consolidate": {"priceNow", "priced"},
     "what-if": {"before", "scenarios"},
     "explain": {"causes", "message", "queue"},
 }
@@ -61,10 +59,8 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
                 f"`kubestow check` reads those of {_READ}"
             )
     try:
-        if {"verdict", "inNameOrder"} <= document.keys():
-            return check_drain(snapshot, Drain.model_validate(document))
-        if {"goal", "unmovable"} <= document.keys():
-            return check_rebalance(snapshot, Rebalance.model_validate(document))
+        if answer := move_answer(document):
+            return check_moves(snapshot, answer)
         if "optimal" in document:
             comparison = Comparison.model_validate(document)
             return check_comparison(_limited(snapshot, comparison.optimal), comparison)

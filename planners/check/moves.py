@@ -6,31 +6,72 @@ may here, but for those that a document says stay.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ...models.eviction_limits import EvictionLimits
+from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.moves import MoveOptions
 from ...models.progress import unwatched
+from ...models.results.drain import Drain
+from ...models.results.rebalance import Rebalance
 from ...solver.plans.replay import ReplayFailure
 from ..disruption.moves.drained import check_drained, stages_of
-from ..disruption.moves.moving import moving
 from ..disruption.moves.replay import changes_of
 from ..disruption.moves.replay import replay as replay_moves
 from ..disruption.moves.task import DrainOptions, task_of
 from .answers import Finding
+from .move_answers import emptied_nodes, moving_of, with_purchases
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ...framework.state.moves import Change
+    from ...models.moves import MoveStep
     from ...models.plan import Tier
-    from ...models.results.drain import Drain
-    from ...models.results.rebalance import Rebalance, Rebalancing
+    from ...models.results.consolidation import Consolidation
+    from ...models.results.rebalance import Rebalancing
     from ...models.snapshot import Snapshot
 
 _EVERY_STEP: Final = "every step passes every filter and keeps every budget"
+_EMPTY: Final = "every node is closed and then empty"
 _NEVER: Final = "never-move"
+
+
+def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
+    """Check a move answer against its input, or against a later snapshot of the cluster."""
+    uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
+    for pod in answer.execution.pods if answer.execution else ():
+        if pod.uid and uids.get(pod.pod, pod.uid) != pod.uid:
+            return [Finding("the pods are those of the answer", False, f"{pod.pod} was recreated")]
+    if isinstance(answer, Drain):
+        return check_drain(snapshot, answer)
+    if fault := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
+        return [Finding(_EMPTY, False, fault)]
+    if isinstance(answer, Rebalance):
+        return check_rebalance(snapshot, answer)
+    steps = answer.optimal.steps
+    try:
+        replay_moves(moving_of(with_purchases(snapshot, answer), steps), steps, admit=True)
+    except ReplayFailure as error:
+        return [Finding(_EVERY_STEP, False, str(error))]
+    return [
+        Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
+        Finding("fields beside the steps: prices, tiers, moves, heuristic", None, "not looked at"),
+    ]
+
+
+def _not_emptied(
+    snapshot: Snapshot, nodes: Iterable[str], steps: Sequence[MoveStep], staying: Iterable[str] = ()
+) -> str:
+    """Return why the steps do not empty the nodes, or an empty string."""
+    names = set(nodes)
+    if missing := names - {node.name for node in snapshot.nodes}:
+        return f"node {min(missing)} does not exist"
+    expected = {*staying, *(step.leave for step in steps)}
+    for pod in snapshot.pods:
+        remains = pod.spec.node_name in names and pod.key not in expected
+        if remains and not (pod.is_terminal or pod.is_terminating or is_daemon(pod) or is_mirror(pod)):
+            return f"{pod.spec.node_name} is not emptied: {pod.key} stays on it"
+    return ""
 
 
 def check_drain(snapshot: Snapshot, told: Drain) -> list[Finding]:
@@ -43,6 +84,9 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
     if told.verdict != "possible":
         yield Finding(f"the drain is {told.verdict}", None, "no steps show it: the word of `kubestow drain`")
         yield Finding(f"fields beside the steps: {beside}", None, "not looked at")
+        return
+    if fault := _not_emptied(snapshot, told.nodes, told.steps, (each.pod for each in told.staying)):
+        yield Finding(_EMPTY, False, fault)
         return
     reasons = {each.reason for each in told.staying}
     if _NEVER in reasons:
@@ -60,7 +104,7 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
         yield Finding(_EVERY_STEP, False, str(error))
         return
     yield Finding(_EVERY_STEP, True, f"{len(told.steps)} steps replayed")
-    yield Finding("every node is closed and then empty", True, "read off the steps")
+    yield Finding(_EMPTY, True, "read off the steps")
     stages = stages_of(task, changes)
     yield Finding("the stages are those of the steps", stages == told.stages, "compared with the steps")
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
@@ -89,9 +133,7 @@ def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
 
 def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
     """Replay one set of moves, and compare what is said of them with the steps."""
-    leaving = {step.leave for step in plan.steps if step.leave is not None}
-    kept = replace(snapshot, limits=EvictionLimits(evictions=0))
-    numbered = moving(kept, _letting(()), lambda pod, node: pod in leaving)
+    numbered = moving_of(snapshot, plan.steps)
     cluster = numbered.cluster
     try:
         replay_moves(numbered, plan.steps, admit=told.goal == "admit")

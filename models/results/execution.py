@@ -1,0 +1,75 @@
+"""The part of a drain, rebalance or consolidation answer that `apply-plan` needs besides the steps."""
+
+from __future__ import annotations
+
+from ..node_precondition import NodePrecondition
+from ..plan_model import DocumentModel, PlanModel
+
+
+class InvolvedPod(PlanModel):
+    """A pod that the steps evict, place or wait for, or a pending sibling of a pod that they place.
+
+    Attributes
+    ----------
+    node : str
+        Empty for a pending pod.
+    owner : str
+        Its controller as `Kind/name`; empty if it has none.
+    replacement : str
+        The name that the steps use for its replacement; empty if it does not move.
+    ordinal : int or None
+        Its ordinal, if its StatefulSet creates pods in order.
+    grouped : bool
+        Whether it belongs to a pod group, whose members may be bound only together.
+    devices : bool
+        Whether it uses ResourceClaims.
+    blocked : bool
+        Whether its PodDisruptionBudget allows no disruption in the input.
+    """
+
+    pod: str
+    uid: str = ""
+    node: str = ""
+    owner: str = ""
+    replacement: str = ""
+    ordinal: int | None = None
+    grouped: bool = False
+    devices: bool = False
+    blocked: bool = False
+
+
+class Execution(PlanModel):
+    """How to apply the moves of an answer.
+
+    Attributes
+    ----------
+    needs_steering : bool
+        Whether the evictions miss the goal when the greedy baseline places the replacements.
+    reason : str
+        The outcome of that replay.
+    command : str
+        The command that prints the script.
+    cordons_suffice : bool
+        Whether the moves can also be steered by cordons, one pod at a time.
+    contested : bool
+        Whether pending pods that cannot be gated compete for the capacity that evictions free.
+    emptied : tuple of str
+        Nodes that are cordoned first, and end empty and cordoned.
+    """
+
+    needs_steering: bool
+    reason: str
+    command: str
+    cordons_suffice: bool
+    contested: bool
+    emptied: tuple[str, ...]
+    pods: tuple[InvolvedPod, ...]
+    nodes: tuple[NodePrecondition, ...]
+
+
+class MoveAnswer(DocumentModel):
+    """An answer that moves running pods. `execution` is omitted if there is nothing to apply."""
+
+    execution: Execution | None = None
+
+    omitted_if_empty = ("execution",)

@@ -1,0 +1,105 @@
+"""Add to a move answer what it takes to apply it: the pods' identities, node states, and steering."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from ...framework.index.taints import tolerates
+from ...framework.rules.eviction_budgets import covering
+from ...models.kubernetes.node import Taint
+from ...models.results.consolidation import Consolidation
+from ...models.results.drain import Drain
+from ...models.results.execution import Execution, InvolvedPod
+from ...models.results.rebalance import Rebalance
+from ..check.move_answers import emptied_nodes, moving_of, with_purchases
+from ..disruption.moves.replay import changes_of, follow
+from .operations import is_disposable
+from .ordering import by_step_name, one_at_a_time, workload_of
+from .preconditions import preconditions
+from .unsteered import deviation
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator, Sequence
+
+    from ...models.moves import MoveStep
+    from ...models.snapshot import Snapshot
+    from ..disruption.moves.moving import Moving
+
+A = TypeVar("A", Drain, Rebalance, Consolidation)
+
+_CORDON: Final = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
+
+
+def with_execution(answer: A, snapshot: Snapshot) -> A:
+    """Return the answer with its `execution`, if it has anything to apply."""
+    execution = _execution(answer, snapshot)
+    return answer.model_copy(update={"execution": execution})
+
+
+def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
+    steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
+    emptied = emptied_nodes(answer)
+    if not steps and not emptied:
+        return None
+    existing = {node.name for node in snapshot.nodes}
+    if isinstance(answer, Consolidation):
+        snapshot = with_purchases(snapshot, answer)
+    moving = moving_of(snapshot, steps)
+    cluster = moving.cluster
+    rolled = {step.uncordon for step in steps if step.uncordon}
+    shut = {node.name for node in snapshot.nodes if node.name in rolled and node.spec.unschedulable}
+    named = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
+    pods = list(_involved(moving, (i for i in named if i not in moving.original)))
+    gated = {workload_of(pod) for pod in pods if is_disposable(pod)}
+    pending = list(_involved(moving, (i for i in cluster.pending if i not in moving.original)))
+    pods = list(dict.fromkeys((*pods, *(pod for pod in pending if workload_of(pod) in gated))))
+    exact = bool(rolled) or (isinstance(answer, Rebalance) and answer.goal in ("spread", "pack"))
+    missed = deviation(moving, steps, {*emptied, *shut}, exact=exact)
+    nodes = preconditions(cluster.snapshot, steps, {*emptied, *rolled}, {*cluster.node_names} - existing)
+    return Execution(
+        needs_steering=bool(missed),
+        reason=f"by itself, kube-scheduler {missed or 'places every pod, but it breaks ties at random'}",
+        command="kubestow apply-plan ANSWER.json -o script",
+        cordons_suffice=_cordons_suffice(moving, steps, pods, shut),
+        contested=any(workload_of(pod) not in gated for pod in pending),
+        emptied=emptied,
+        pods=tuple(pods),
+        nodes=tuple(
+            node.model_copy(update={"cordoned": True}) if node.node in shut else node for node in nodes
+        ),
+    )
+
+
+def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
+    cluster = moving.cluster
+    parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
+    for i in indices:
+        pod = cluster.pods[i].pod
+        owner, suffix = pod.metadata.controller, pod.name.rpartition("-")[2]
+        ordered = owner and owner.kind == "StatefulSet" and f"{pod.namespace}/{owner.name}" not in parallel
+        yield InvolvedPod(
+            pod=pod.key,
+            uid=pod.metadata.uid,
+            node=pod.spec.node_name or "",
+            owner=f"{owner.kind}/{owner.name}" if owner else "",
+            replacement=cluster.pods[moving.replacement[i]].key if i in moving.replacement else "",
+            ordinal=int(suffix) if ordered and suffix.isdecimal() else None,
+            grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref),
+            devices=bool(pod.spec.resource_claims or pod.status.extended_resource_claim_status),
+            blocked=any(not budget.allowed for budget in covering(cluster, i)),
+        )
+
+
+def _cordons_suffice(
+    moving: Moving, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], shut: Collection[str]
+) -> bool:
+    """Whether cordons hold every placed pod back, and the moves pass their replay one at a time."""
+    cluster, named = moving.cluster, by_step_name(pods)
+    for key in filter(None, (step.bind for step in steps)):
+        tolerations = cluster.pods[cluster.pod_index[key]].pod.spec.tolerations
+        if named[key].grouped or any(
+            tolerates(t, _CORDON, cluster.snapshot.feature_gates) for t in tolerations
+        ):
+            return False
+    changes = changes_of(moving, list(one_at_a_time(steps, pods)))
+    return not follow(moving, changes, [cluster.node_index[name] for name in shut], admit=True).fault

@@ -1,0 +1,60 @@
+"""Reorder the steps of moves to suit the controllers and the steering method."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...models.moves import MoveStep
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from ...models.results.execution import InvolvedPod
+
+
+def by_step_name(pods: Iterable[InvolvedPod]) -> dict[str, InvolvedPod]:
+    """Index pods by their own names and by those of their replacements."""
+    return {key: pod for pod in pods for key in (pod.pod, pod.replacement) if key}
+
+
+def workload_of(pod: InvolvedPod) -> str:
+    """Return the pod's controller as `namespace/Kind/name`."""
+    return f"{pod.pod.partition('/')[0]}/{pod.owner}"
+
+
+def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
+    """Delay the binding of a StatefulSet's pod while a lower ordinal is missing: it does not exist yet."""
+    named = by_step_name(pods)
+    missing: set[InvolvedPod] = set()
+    delayed: dict[InvolvedPod, MoveStep] = {}
+    for step in steps:
+        if step.mark and named[step.mark].ordinal is not None:
+            missing.add(named[step.mark])
+        if not step.bind or (pod := named[step.bind]) not in missing:
+            yield step
+            continue
+        delayed[pod] = step
+        siblings = (other for other in missing if workload_of(other) == workload_of(pod))
+        for sibling in sorted(siblings, key=lambda other: other.ordinal or 0):
+            if sibling not in delayed:
+                break
+            missing.remove(sibling)
+            yield delayed.pop(sibling)
+
+
+def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Iterator[MoveStep]:
+    """Delay each eviction until the pod's binding or its node's return. The result needs a replay."""
+    named = by_step_name(pods)
+    location = {pod: pod.node for pod in named.values()}
+    delayed: dict[InvolvedPod, str] = {}
+    for step in steps:
+        if step.mark:
+            delayed[named[step.mark]] = step.mark
+        elif not (step.leave and named[step.leave] in delayed):
+            bound = named.get(step.bind or "")
+            for pod in [pod for pod in delayed if pod is bound or location[pod] == step.uncordon]:
+                key = delayed.pop(pod)
+                yield from (MoveStep(mark=key), MoveStep(leave=key))
+            if bound and step.node:
+                location[bound] = step.node
+            yield step

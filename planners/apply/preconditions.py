@@ -1,0 +1,63 @@
+"""Record the state of the nodes on which a plan relies, so that a stale plan can be refused."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from ...models.node_precondition import NodePrecondition
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator
+
+    from ...models.kubernetes.pod import PodSpec
+    from ...models.plan import Plan, Step
+    from ...models.snapshot import Snapshot
+
+
+def with_preconditions(plan: Plan, snapshot: Snapshot) -> Plan:
+    """Add preconditions to a plan, unless it cannot be applied because its pods have no uids."""
+    if plan.objects is None or not all(pod.uid for pod in plan.objects.pods):
+        return plan
+    return plan.model_copy(update={"preconditions": preconditions(snapshot, plan.steps)})
+
+
+def preconditions(
+    snapshot: Snapshot, steps: Iterable[Step], drained: Collection[str] = (), new: Collection[str] = ()
+) -> tuple[NodePrecondition, ...]:
+    """Describe the target nodes of the steps, and the drained nodes."""
+    bindings = [step for step in steps if step.bind]
+    placed, targets = {step.bind for step in bindings}, {step.node for step in bindings}
+    keys = {key for pod in snapshot.pods if pod.key in placed for key in _label_keys(pod.spec)}
+    keys.discard("kubernetes.io/hostname")  # unknown for a node that is yet to be bought
+    uids = defaultdict(list)
+    for pod in snapshot.pods:
+        if pod.metadata.uid and not pod.is_terminal:
+            uids[pod.spec.node_name].append(pod.metadata.uid)
+    return tuple(
+        NodePrecondition(
+            node=node.name,
+            pods=() if node.name in new else tuple(uids[node.name]),
+            new=node.name in new,
+            cordoned=node.spec.unschedulable,
+            taints=tuple(f"{taint.key}={taint.value}:{taint.effect}" for taint in node.spec.taints),
+            labels={key: value for key, value in node.metadata.labels.items() if key in keys},
+            allocatable={name: float(amount) for name, amount in node.status.allocatable.items() if amount},
+        )
+        if node.name in targets
+        else NodePrecondition(node=node.name, pods=tuple(uids[node.name]), target=False)
+        for node in snapshot.nodes
+        if node.name in targets or node.name in drained
+    )
+
+
+def _label_keys(spec: PodSpec) -> Iterator[str]:
+    yield from spec.node_selector
+    yield from (item.topology_key for item in spec.topology_spread_constraints if item.is_hard)
+    if (affinity := spec.affinity) is None:
+        return
+    if affinity.node_affinity and affinity.node_affinity.required:
+        for term in affinity.node_affinity.required.node_selector_terms:
+            yield from (item.key for item in term.match_expressions)
+    for rules in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
+        yield from (item.topology_key for item in rules.required)

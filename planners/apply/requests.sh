@@ -1,0 +1,93 @@
+# The requests of a solve plan.
+refused=0
+
+# look NAMESPACE OBJECT JSONPATH: print fields of an object, nothing where there is no such object
+look() {
+  if [ -n "$1" ]; then
+    $KUBECTL get "$2" --namespace "$1" --ignore-not-found --output "jsonpath=$3"
+  else
+    $KUBECTL get "$2" --ignore-not-found --output "jsonpath=$3"
+  fi
+}
+
+# check WORDS NAMESPACE OBJECT JSONPATH EXPECTED
+check() {
+  printf '%s\n' "$1"
+  found=$(look "$2" "$3" "$4") || fail "$1: kubectl failed"
+  [ "$found" = "$5" ] || fail "$1: it is not so any more ($found instead of $5)"
+}
+
+# create WORDS PATH BODY
+create() {
+  doing "$1" || return 0
+  printf '%s' "$3" | $KUBECTL create --raw "$2" -f - >/dev/null || fail "$1: refused"
+}
+
+# evict WORDS PATH BODY MAY_REFUSE: the eviction API may answer 429 where the plan says so
+evict() {
+  refused=0
+  doing "$1" || return 0
+  if answer=$(printf '%s' "$3" | $KUBECTL create --raw "$2" -f - 2>&1); then
+    return 0
+  fi
+  case $4$answer in
+    1*'(TooManyRequests)'*) refused=1 ;;
+    *) fail "$1: $answer" ;;
+  esac
+}
+
+# delete WORDS PATH BODY
+delete() {
+  doing "$1" || return 0
+  printf '%s' "$3" | $KUBECTL delete --raw "$2" -f - >/dev/null || fail "$1: refused"
+}
+
+# patch WORDS NAMESPACE OBJECT SUBRESOURCE TYPE BODY
+patch() {
+  doing "$1" || return 0
+  set -- "$1" "$2" "$3" --patch "$6" --type "$5" ${4:+--subresource "$4"}
+  words=$1 namespace=$2 object=$3
+  shift 3
+  if [ -n "$namespace" ]; then
+    set -- "$@" --namespace "$namespace"
+  fi
+  $KUBECTL patch "$object" "$@" >/dev/null || fail "$words: refused"
+}
+
+# if_refused FUNCTION WORDS ...: only where the last eviction was refused
+if_refused() {
+  if [ "$APPLY" != 1 ]; then
+    printf 'if that is refused, '
+  elif [ "$refused" != 1 ]; then
+    return 0
+  fi
+  "$@"
+}
+
+# await WORDS NAMESPACE OBJECT JSONPATH UNTIL TEXT: until the fields are (is) or are not (not) a text
+await() {
+  doing "$1" || return 0
+  wait_until matches "$@"
+}
+
+matches() {
+  found=$(look "$2" "$3" "$4") || fail "$1: kubectl failed"
+  if [ "$5" = is ]; then [ "$found" = "$6" ]; else [ "$found" != "$6" ]; fi
+}
+
+# unless_bound NAMESPACE OBJECT 'UID NODE' FUNCTION WORDS ...: kube-scheduler may be first to bind a pod that
+# tolerates cordons, which is no deviation if it chooses the planned node
+unless_bound() {
+  doing "$5" || return 0
+  answer=$(shift 3 && "$@" 2>&1 >/dev/null) ||
+    [ "$(look "$1" "$2" '{.metadata.uid} {.spec.nodeName}')" = "$3" ] || fail "$answer"
+}
+
+# hold_scheduler NODE...: cordons stop kube-scheduler but not Bindings. It may have acted since the checks.
+hold_scheduler() {
+  [ "${CORDON:-1}" != 0 ] || return 0
+  check_permission patch nodes
+  step 'cordon every node: no other pod is scheduled until the end' cordon
+  step 'check the nodes again' check_nodes "$@"
+  step 'check the pods again' check_pods
+}

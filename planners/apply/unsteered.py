@@ -1,0 +1,110 @@
+"""Replay evictions with the greedy baseline placing the recreated pods, as it does without steering."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...framework.build import build_cluster
+from ...framework.cycle.budget_ledger import Ledger
+from ...framework.cycle.cycle import apply, find_node, schedule_one
+from ...framework.cycle.runtime import framework_for
+from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
+from ...framework.state.state import State
+from ...models.eviction_limits import EvictionLimits
+from ...models.lifecycle.leaving import fate_of
+from ...models.lifecycle.recreated import with_replacements
+from ...solver.plans.apply import apply_moves
+from ...solver.plans.device_allocations import chosen_devices
+from ...solver.plans.replay import moves_of
+from ..diagnosis.why.reasons.base import listed
+from ..disruption.moves.replay import changes_of
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Sequence
+
+    from ...models.moves import MoveStep
+    from ...solver.plans.outcome import SolvedRound
+    from ..disruption.moves.moving import Moving
+
+
+def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool) -> str:
+    """Return how the unsteered evictions first miss the plan, or an empty string.
+
+    Parameters
+    ----------
+    cordoned : collection of str
+        Nodes that are cordoned from the start.
+    exact : bool
+        Whether pods have to land on their planned nodes; otherwise any node will do.
+    """
+    cluster = moving.cluster
+    changes, state = changes_of(moving, steps), State.initial(cluster)
+    schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
+    queue = {c.pod: None for c in changes if isinstance(c, Bind) and c.pod not in moving.original}
+
+    def schedule(pods: Iterable[int]) -> None:
+        for pod in sorted(pods, key=lambda i: -cluster.pods[i].priority):
+            cycle = find_node(framework_for(cluster, pod), state, pod, schedulable)
+            if cycle.outcome == "bound":
+                state.withdraw(pod)
+                state.place(pod, cycle.node, cycle.allocations)
+                del queue[pod]
+
+    for binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
+        if binding:
+            schedule(queue)
+        for change in run:
+            match change:
+                case Cordon(node) | Uncordon(node):
+                    schedulable[node] = isinstance(change, Uncordon)
+                case Mark(pod):
+                    state.mark(pod)
+                    new, owner = moving.replaced_by(pod), cluster.pods[pod].pod.metadata.controller
+                    queue[new] = None
+                    # Only a StatefulSet waits for the old pod to terminate.
+                    if new != pod and owner and owner.kind != "StatefulSet":
+                        schedule([new])
+                case Leave(pod):
+                    state.remove(pod)
+                case Bind(pod, node):
+                    schedule(queue.keys() & {pod})
+                    key, landed = cluster.pods[moving.original.get(pod, pod)].key, int(state.node_of[pod])
+                    if landed < 0:
+                        return f"finds no free node for {key}"
+                    if exact and landed != node:
+                        return f"puts {key} on {cluster.node_names[landed]}, not {cluster.node_names[node]}"
+    return ""
+
+
+def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
+    """Warn if a victim of the plan, once its controller recreates it, would preempt other pods."""
+    before, plan = solved.cluster, solved.plan
+    if not plan.evictions:
+        return ()
+    lowest = min((before.pods[i].priority for i in np.flatnonzero(solved.end.node_of >= 0)), default=0)
+    victims = (before.pods[before.pod_index[eviction.pod]] for eviction in plan.evictions)
+    keys = [info.key for info in victims if info.priority > lowest and fate_of(info.pod) == "again"]
+    if not keys:
+        return ()
+    recreated = with_replacements(replace(before.snapshot, limits=EvictionLimits()), keys)
+    cluster = build_cluster(recreated.snapshot, like=before)
+    state, ledger = State.initial(cluster), Ledger(cluster)
+    apply_moves(cluster, state, moves_of(cluster, plan), chosen_devices(cluster, plan))
+    queue = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
+    for pod in sorted(queue, key=lambda i: -cluster.pods[i].priority):
+        if cluster.pods[pod].scheduler not in cluster.profiles:
+            continue
+        cycle = schedule_one(framework_for(cluster, pod), state, pod, ledger)
+        if cycle.victims:
+            others = listed(sorted(cluster.pods[i].key for i in cycle.victims))
+            budget = ", violating a PodDisruptionBudget" if cycle.violations else ""
+            return (
+                f"once recreated, victim {queue[pod]} would preempt {others} in turn{budget}; "
+                "the plan does not count such evictions",
+            )
+        apply(state, cycle, ledger)
+    return ()

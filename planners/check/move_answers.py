@@ -1,0 +1,66 @@
+"""Recognise a stored move answer, and rebuild the cluster that its steps refer to."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ...instances.what_if.apply import changed_by
+from ...instances.what_if.file import read_changes
+from ...models.eviction_limits import EvictionLimits
+from ...models.inputs.changes import ChangeSet, CordonNode, RemoveNode
+from ...models.moves import MoveOptions
+from ...models.results.consolidation import Consolidation
+from ...models.results.drain import Drain
+from ...models.results.rebalance import Rebalance
+from ..disruption.moves.moving import moving
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ...models.moves import MoveStep
+    from ...models.snapshot import Snapshot
+    from ..disruption.moves.moving import Moving
+
+
+def move_answer(document: Mapping[str, Any]) -> Drain | Rebalance | Consolidation | None:
+    """Validate a move answer; return None for any other document."""
+    if {"verdict", "inNameOrder"} <= document.keys():
+        return Drain.model_validate(document)
+    if {"goal", "unmovable"} <= document.keys():
+        return Rebalance.model_validate(document)
+    if {"priceNow", "priced"} <= document.keys():
+        return Consolidation.model_validate(document)
+    return None
+
+
+def emptied_nodes(answer: Drain | Rebalance | Consolidation) -> tuple[str, ...]:
+    """Return the nodes that an answer takes out of service for good."""
+    if isinstance(answer, Drain):
+        return answer.nodes if answer.verdict == "possible" and not answer.rolling else ()
+    if isinstance(answer, Consolidation):
+        return tuple(item.node for item in answer.optimal.returned)
+    return answer.optimal.freed if answer.goal in ("free-nodes", "cheapest") else ()
+
+
+def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
+    """Add the nodes that a consolidation buys, unless they exist."""
+    bought = {name for group in answer.optimal.bought for name in group.nodes}
+    if answer.changes is None or bought <= {node.name for node in snapshot.nodes}:
+        return snapshot
+    changes = read_changes("changes", answer.changes)
+    additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
+    return changed_by(snapshot, replace(changes, changes=additions)).snapshot
+
+
+def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep]) -> Moving:
+    """Index a cluster with a replacement for each evicted pod; returning nodes are uncordoned."""
+    leaving, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
+    shut = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
+    if shut:
+        changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in shut))
+        snapshot = replace(snapshot, nodes=changed_by(snapshot, changes).snapshot.nodes)
+    options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
+    return moving(
+        replace(snapshot, limits=EvictionLimits(evictions=0)), options, lambda pod, _: pod in leaving
+    )
