@@ -12,6 +12,10 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --co
 PYTHONS ?= $(PYTHON)
 # Both cores of a small machine; more where there are more: make test JOBS=8.
 JOBS   ?= 2
+# The control plane of `make test-cluster`, from conda-forge: make test-cluster KUBE_VERSION=1.34.3 CONDA=mamba.
+KUBE_VERSION ?= 1.34.3
+CONDA  ?= micromamba
+PLANES := $(VENV)/control-plane
 
 # The package list of pyproject.toml, as mypy wants it. The root package is named module by module, since
 # `-p kubestow` would walk through everything in the checkout.
@@ -19,7 +23,7 @@ TYPED := $(shell sed -n 's|^ *"\(kubestow\.[a-z_]*\)",$$|-p \1|p' pyproject.toml
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test lint types unit test-fast format picture plugins families release-tables report-pictures bench docs notebooks \
+.PHONY: help install solve test lint types unit test-fast test-cluster format picture plugins families release-tables report-pictures bench docs notebooks \
         wheel-test container-test constraints clean
 
 help: ## show this list
@@ -58,6 +62,17 @@ unit: $(STAMP)
 
 test-fast: lint $(STAMP) ## the inner loop: ruff, and pytest without the slow tests
 	$(BIN)/pytest -q -n $(JOBS) -m 'not slow'
+
+$(PLANES)/%/.installed:
+	@command -v $(CONDA) >/dev/null || \
+	  { echo "the cluster tests need micromamba; install it, or set CONDA=conda" >&2; exit 2; }
+	rm -rf $(@D)
+	$(CONDA) create --quiet --yes --prefix "$(CURDIR)/$(@D)" --override-channels --channel conda-forge \
+	  kubernetes-server=$* kubernetes-client=$* etcd=3.4.16 openssl
+	@touch $@
+
+test-cluster: $(STAMP) $(PLANES)/$(KUBE_VERSION)/.installed ## test against a real control plane on 127.0.0.1 (micromamba)
+	KUBE_VERSION=$(KUBE_VERSION) $(BIN)/pytest -q -p no:randomly tests/cluster
 
 format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff check --fix .

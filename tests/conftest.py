@@ -28,6 +28,9 @@ os.environ["KUBESTOW_STRICT"] = "1"
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
+# Collected only when named on the command line, as `make test-cluster` does.
+collect_ignore = ["cluster"]
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sweep", action="store_true", help="all rounds of the sweeps, not a sample of each")

@@ -1,0 +1,108 @@
+"""Stale plans change nothing, and a script that stops leaves nothing behind."""
+
+from itertools import count
+
+import pytest
+from support.control_plane.objects import bare, budget, documented_role, node, workload
+
+
+def drain(cluster, *flags):
+    cluster.add(node("n1", disk="ssd"))
+    cluster.run(workload("web", 3000, nodeSelector={"disk": "ssd"}))
+    cluster.add(node("n2", disk="ssd"))
+    return cluster.ask("drain", "n1", *flags)
+
+
+SHRINK = """kubectl patch node n2 --subresource status -p '{"status":{"allocatable":{"cpu":"2500m"}}}'"""
+STALE = {
+    "n2 does not exist": "kubectl delete node n2",
+    "n2 is cordoned": "kubectl cordon n2",
+    "n2 has the new taint": "kubectl taint node n2 team=a:NoSchedule",
+    "n2 lacks the label disk=ssd": "kubectl label node n2 disk-",
+    "n2 has less allocatable cpu": SHRINK,
+    "has ended or was replaced": "kubectl delete deployment web -n shop --cascade=foreground",
+    "n2 runs pod shop/late": bare("late", 3000, nodeName="n2"),
+    "n1 runs pod shop/late": bare("late", 100, nodeName="n1"),
+    "cannot evict": budget("web", minAvailable=1),
+}
+
+
+@pytest.mark.parametrize("message", STALE)
+def test_a_stale_answer_is_refused_before_the_first_change(cluster, message):
+    answer, change = drain(cluster), STALE[message]
+    (cluster.shell if isinstance(change, str) else cluster.add)(change)
+    kubectl = cluster.kubectl_then("*", "touch written")
+    assert message in cluster.apply(answer, code=1, WAIT_SECONDS="0", KUBECTL=kubectl).stderr
+    assert not (cluster.folder / "written").exists()
+    assert not cluster.ask("check", cluster.save(answer), code=1)["holds"]
+
+
+def test_missing_permissions_are_found_before_the_first_change(cluster):
+    role = documented_role("apply.md")
+    role["rules"] = [rule for rule in role["rules"] if rule["resources"] != ["pods/status"]]
+    error = cluster.apply(drain(cluster), code=1, KUBECONFIG=cluster.account("limited", role)).stderr
+    assert "missing RBAC permission" in error
+    assert "nothing was changed" in error
+
+
+def test_it_stops_at_a_wrong_landing_and_lists_what_was_done(cluster):
+    answer = drain(cluster)
+    cluster.add(node("n3", disk="ssd"))
+    cluster.save(bare("late", 3000, nodeName="n2"), "late.json")
+    kubectl = cluster.kubectl_then("*/eviction*", "kubectl create -n shop -f late.json")
+    error = cluster.apply(answer, code=1, KUBECTL=kubectl).stderr
+    assert "landed on n3" in error
+    assert "evict shop/web-" in error.partition("completed:")[2]
+    assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
+
+
+def test_an_eviction_is_retried_while_its_budget_refuses(cluster):
+    answer = drain(cluster)
+    cluster.save(budget("web", minAvailable=1), "budget.json")
+    (cluster.folder / "once.sh").write_text("""
+        case "$*" in *'/eviction '*) [ -f refused ] || {
+          kubectl create -n shop -f budget.json
+          kubectl wait -n shop pdb/web '--for=jsonpath={.status.currentHealthy}=1'
+          kubectl "$@" || { touch refused; kubectl delete -n shop pdb/web; exit 1; }
+        } ;; esac
+        exec kubectl "$@"
+    """)
+    cluster.apply(answer, KUBECTL="sh once.sh")
+    assert (cluster.folder / "refused").exists()
+    assert cluster.nodes_of("web") == ["n2"]
+
+
+def test_a_node_whose_maintenance_fails_stays_cordoned(cluster):
+    error = cluster.apply(drain(cluster, "--rolling", 1), code=1, MAINTAIN="false").stderr
+    assert "n1 stays cordoned" in error
+    assert (cluster.cordoned(), cluster.leftovers()) == (["n1"], [])
+
+
+@pytest.mark.parametrize("signal, code", [("INT", 130), ("TERM", 143)])
+def test_an_interrupt_cleans_up(cluster, signal, code):
+    kubectl = cluster.kubectl_then("*nominatedNodeName*", f"kill -{signal} $SCRIPT_PID")
+    assert "stopped at: nominate" in cluster.apply(drain(cluster), code=code, KUBECTL=kubectl).stderr
+    assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
+    cluster.await_running("web")
+
+
+@pytest.mark.parametrize("steering, writes", [("gates", 9), ("cordons", 8)])
+def test_the_cleanup_mode_after_a_kill_at_every_write(cluster, steering, writes):
+    log = cluster.folder / "writes"
+    for last in count(1):
+        cluster.reset()
+        log.write_text("")
+        arguments = (drain(cluster), "--steering", steering)
+        kill = f'echo "$*" >>writes; [ $(wc -l <writes) -ne {last} ] || kill -9 $SCRIPT_PID'
+        result = cluster.apply(*arguments, code=None, KUBECTL=cluster.kubectl_then("*", kill))
+        if result.returncode == 0:
+            break
+        assert result.returncode == -9, result.stderr
+        if last == 1:
+            assert "CLEANUP=1" in cluster.apply(*arguments, code=1).stderr
+            assert cluster.leftovers()
+        cluster.apply(*arguments, CLEANUP="1")
+        cluster.await_running("web")
+        drained = 'null}},"spec":{"unschedulable":true}' in log.read_text()
+        assert (cluster.cordoned(), cluster.leftovers()) == (["n1"] if drained else [], [])
+    assert last == writes + 1

@@ -1,0 +1,98 @@
+"""Move answers end as promised."""
+
+import pytest
+from support.control_plane.objects import DISK, GPU, bare, budget, documented_role, gpu, node, workload
+
+
+def test_a_drain_that_needs_steering_with_the_documented_role(cluster):
+    cluster.add(node("n1", 8))
+    cluster.run(workload("large", 3000), workload("small", 2000, 2))
+    cluster.add(node("n2", 4), node("n3", 3), budget("small", maxUnavailable=1))
+    answer, before = cluster.ask("drain", "n1"), cluster.uids()
+    assert answer["execution"]["needsSteering"]
+    assert cluster.ask("check", cluster.save(answer))["holds"]
+    config = cluster.account("mover", documented_role("apply.md"))
+
+    assert "would evict" in cluster.apply(answer, APPLY="", KUBECONFIG=config).stdout
+    assert (cluster.uids(), cluster.cordoned(), cluster.leftovers()) == (before, [], [])
+
+    cluster.apply(answer, KUBECONFIG=config)
+    assert (cluster.nodes_of("large"), cluster.nodes_of("small")) == (["n3"], ["n2", "n2"])
+    assert (cluster.cordoned(), cluster.leftovers()) == (["n1"], [])
+    assert "stale" in cluster.apply(answer, code=1).stderr
+
+
+def test_volumes_devices_ordered_pods_and_jobs_move(cluster):
+    cluster.add(node("n1"), gpu("n1"))
+    claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": DISK}]}
+    ignore = {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}
+    job = {"completionMode": "Indexed", "podFailurePolicy": {"rules": [ignore]}}
+    cluster.run(
+        workload("db", 500, 2, "StatefulSet", claims),
+        workload("train", 500, **GPU),
+        workload("batch", 500, 1, "Job", job),
+        workload("agent", 100, kind="DaemonSet"),
+    )
+    cluster.add(node("n2"), node("n3", zone="b"), gpu("n3"))
+    cluster.await_running("agent", 3)
+    cluster.apply(cluster.ask("drain", "n1"))
+    assert (cluster.nodes_of("db"), cluster.nodes_of("train")) == (["n2", "n2"], ["n3"])
+    assert cluster.nodes_of("batch") in (["n2"], ["n3"])
+
+
+@pytest.mark.parametrize("steering", ["gates", "cordons"])
+def test_a_rolling_drain_maintains_each_node_while_it_is_empty(cluster, steering):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 1000, 2))
+    cluster.add(node("n2"), budget("web", maxUnavailable=1))
+    listing = 'echo "on $1: [$(kubectl get pods -A --field-selector "spec.nodeName=$1" -o name)]"'
+    (cluster.folder / "maintain.sh").write_text(listing)
+    answer = cluster.ask("drain", "--all-nodes", "--rolling", 1)
+    output = cluster.apply(answer, "--steering", steering, MAINTAIN="sh maintain.sh").stdout
+    assert {"on n1: []", "on n2: []"} <= set(output.splitlines())
+    cluster.await_running("web", 2)
+    assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "Pod", "Job"])
+def test_a_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, kind):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 1000, priorityClassName="mid"))
+    cluster.add(node("n2", 2), workload("big", 3500, kind=kind))
+    cluster.await_unschedulable("big")
+    before = cluster.uids("big")
+    cluster.apply(cluster.ask("rebalance", "--goal", "admit"))
+    assert (cluster.nodes_of("big"), cluster.nodes_of("web")) == (["n1"], ["n2"])
+    assert (cluster.uids("big") == before) == (kind != "Deployment")
+    assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
+
+
+def test_a_consolidation_needs_its_new_node(cluster):
+    cluster.add(node("n1", 8, pool="c8"))
+    cluster.run(workload("web", 1000))
+    groups = [
+        {"name": f"c{n}", "price": n, "template": {"allocatable": {"cpu": str(n), "memory": "16Gi"}}}
+        for n in (2, 8)
+    ]
+    offers = cluster.save({"kind": "NodeGroups", "nodeGroups": groups}, "offers.json")
+    answer = cluster.ask("provision", "--consolidate", "--node-groups", offers, "--group-label", "pool")
+    [planned] = answer["optimal"]["bought"][0]["nodes"]
+    assert cluster.ask("check", cluster.save(answer))["holds"]
+    assert f"node {planned} does not exist" in cluster.apply(answer, code=1).stderr
+    cluster.add(node("bought", 2, pool="c2"))
+    cluster.apply(answer, "--node", f"{planned}=bought")
+    assert (cluster.nodes_of("web"), cluster.cordoned()) == (["bought"], ["n1"])
+
+
+def test_only_the_moved_workloads_are_gated(cluster):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 1000))
+    cluster.add(node("n2"))
+    cluster.run(bare("keeper", 1000, nodeName="n2"))
+    cluster.save(workload("other", 64000), "other.json")
+    create = "kubectl create -n shop -f other.json"
+    wait = "until kubectl get pods -n shop -l app=other -o yaml | grep reason: >reason; do sleep 0.1; done"
+    answer = cluster.ask("rebalance", "--goal", "free-nodes")
+    cluster.apply(answer, KUBECTL=cluster.kubectl_then("*/eviction*", f"{create}; {wait}"))
+    assert (cluster.folder / "reason").read_text().split() == ["reason:", "Unschedulable"]
+    assert (cluster.nodes_of("web"), cluster.cordoned()) == (["n2"], ["n1"])

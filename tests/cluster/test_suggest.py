@@ -1,0 +1,119 @@
+"""After the commands of `suggest`, the pod runs."""
+
+import pytest
+from support.control_plane.client import collection, until
+from support.control_plane.objects import (
+    DRA,
+    GPU,
+    GPU_REQUEST,
+    HOST,
+    ZONE,
+    bare,
+    budget,
+    gpu,
+    node,
+    resource,
+    selector,
+    workload,
+)
+
+from kubestow.models.inputs.changes import ChangeSet, Patch
+from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
+
+KINDS = ("Pod", "Deployment", "StatefulSet", "Job", "DaemonSet")
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+# The API server merges matchLabelKeys into the selectors of admitted pods.
+SPREAD = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "minDomains": 2}
+SPREAD |= {"labelSelector": {}, "matchLabelKeys": ["team"]}
+SSD = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
+
+
+def affinity(kind, *apps):
+    terms = [
+        {"topologyKey": HOST, "labelSelector": selector(app), "matchLabelKeys": ["team"]} for app in apps
+    ]
+    return {"affinity": {kind: {REQUIRED: terms}}}
+
+
+OBSTACLES = {
+    "toleration": {"tolerations": [{"key": "other", "value": "without-operator"}]},
+    "nodeSelector": {"nodeSelector": {"disk": "ssd"}},
+    "nodeAffinity": {"affinity": {"nodeAffinity": {REQUIRED: SSD}}},
+    "podAffinity": affinity("podAffinity", "absent"),
+    "podAntiAffinity": affinity("podAntiAffinity", "absent", "filler"),
+    "maxSkew": {"topologySpreadConstraints": [SPREAD]},
+    "scheduleAnyway": {"topologySpreadConstraints": [SPREAD]},
+    "request": {"cpu": 3000, **affinity("podAntiAffinity", "absent")},
+    "priority": {"cpu": 3000},
+    "terminating": {"cpu": 3000},
+    "uncordon": {},
+}
+# These leave no DaemonSet pod pending: it is not created, or tolerates the cordon.
+NOT_FOR_DAEMONS = ("toleration", "nodeSelector", "nodeAffinity", "uncordon")
+
+
+def in_team(item):
+    item["spec"].get("template", item)["metadata"]["labels"]["team"] = "a"
+    return item
+
+
+def commands(cluster, step, *flags):
+    cluster.await_unschedulable("web")
+    costs = {other: "never" for other in (*OBSTACLES, "deallocate", "budget", "addNode") if other != step}
+    file = cluster.save({"kind": "StepCosts", "costs": costs}, "costs.json")
+    [answer] = cluster.ask("suggest", "--all-pending", "--others-may-wait", "--costs", file, *flags)[
+        "answers"
+    ]
+    return "\n".join(answer["suggestions"][0]["kubectl"])
+
+
+@pytest.mark.parametrize(
+    "step, kind", [(s, k) for s in OBSTACLES for k in KINDS if k != "DaemonSet" or s not in NOT_FOR_DAEMONS]
+)
+def test_the_pod_runs(cluster, step, kind):
+    cluster.add(node("n1", taint="team" if step == "toleration" else None))
+    cluster.run(in_team(bare("filler", 2000, nodeName="n1")))
+    if step == "uncordon":
+        cluster.shell("kubectl cordon n1; kubectl wait node/n1 '--for=jsonpath={.spec.taints[0].key}'")
+    if step == "terminating":
+        cluster.plane.kubelet.frozen.add("n1")
+        cluster.shell("kubectl delete pod filler -n shop --wait=false")
+    extra = {"backoffLimit": 0} if kind == "Job" else None
+    cluster.add(in_team(workload("web", kind=kind, extra=extra, **{"cpu": 1000, **OBSTACLES[step]})))
+    cluster.shell(commands(cluster, step))
+    assert step != "terminating" or not cluster.api.has("/api/v1/namespaces/shop/pods/filler")
+    cluster.plane.kubelet.frozen.clear()
+    cluster.await_running("web")
+
+
+def test_a_pod_survives_if_its_replacement_is_refused(cluster):
+    limits = {"limits": [{"type": "Container", "min": {"cpu": "4500m"}}]}
+    cluster.add(node("n1"), bare("web", 5000))
+    script, before = commands(cluster, "request"), cluster.uids()
+    cluster.add(resource("v1", "LimitRange", "minimum", spec=limits))
+    until(lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare("probe", 1))[0] == 403)
+    assert "minimum cpu" in cluster.shell(script, code=1).stderr
+    assert cluster.uids() == before
+
+
+def test_a_budget_is_opened(cluster):
+    cluster.add(node("n1"), gpu("n1"))
+    cluster.run(workload("holder", 1000, **GPU))
+    cluster.add(budget("holder", minAvailable=1), bare("web", 1000, priorityClassName="high", **GPU))
+    cluster.shell(commands(cluster, "budget", "--max-violations", 0))
+    cluster.shell("kubectl wait -n shop pdb/holder '--for=jsonpath={.status.disruptionsAllowed}=1'")
+    cluster.apply(cluster.ask("solve", "--max-violations", 0))
+    cluster.await_running("web")
+
+
+def test_an_idle_claim_is_deallocated(cluster):
+    """The solver deallocates idle claims by itself, so the command is generated from the change."""
+    cluster.add(node("n1"), gpu("n1"), resource(DRA, "ResourceClaim", "idle", spec=GPU_REQUEST))
+    device = {"request": "gpu", "driver": "gpu.example.com", "pool": "n1", "device": "gpu-0"}
+    status = {"status": {"allocation": {"devices": {"results": [device]}}}}
+    cluster.api.call("PATCH", f"{collection('ResourceClaim', DRA)}/idle/status", status)
+    cluster.add(bare("web", 1000, **GPU))
+    cluster.await_unschedulable("web")
+    change = Patch("ResourceClaim/shop/idle", {"status": {"allocation": None}})
+    cluster.shell(*kubectl_lines(None, ChangeSet(name="free", changes=(change,))))
+    cluster.await_running("web")

@@ -1,0 +1,137 @@
+"""Arrange a cluster on a control plane, run kubestow and its scripts, and inspect the result."""
+
+import json
+import subprocess
+
+from click.testing import CliRunner
+
+from kubestow.cli import main
+from support.control_plane.client import NAMESPACE, collection, until
+from support.control_plane.objects import DRA, resource, shared_objects
+
+REMOVED_BETWEEN_TESTS = {
+    "apps/v1": ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"),
+    "batch/v1": ("Job",),
+    "policy/v1": ("PodDisruptionBudget",),
+    "v1": ("Pod", "PersistentVolumeClaim", "PersistentVolume", "Node", "LimitRange", "ResourceQuota"),
+    DRA: ("ResourceSlice", "ResourceClaim"),
+}
+
+
+class Cluster:
+    def __init__(self, plane):
+        self.plane, self.api, self.folder = plane, plane.api, plane.folder
+        self.add(resource("v1", "Namespace", NAMESPACE), *shared_objects())
+        until(lambda: self.api.has(f"{collection('ServiceAccount')}/default"))
+
+    def reset(self):
+        def remove(kind, version):
+            options = {"gracePeriodSeconds": 0, "propagationPolicy": "Background"}
+            return self.api.call("DELETE", collection(kind, version), options)["items"]
+
+        self.plane.kubelet.frozen.clear()
+        kinds = [(kind, version) for version, names in REMOVED_BETWEEN_TESTS.items() for kind in names]
+        until(lambda: not [kind for kind in kinds if remove(*kind)])
+
+    def add(self, *objects):
+        """Create objects, and wait until new nodes are schedulable and budgets are computed."""
+        for item in objects:
+            self.api.create(item)
+        until(lambda: "node.kubernetes.io/not-ready" not in str([n["spec"] for n in self.api.list("Node")]))
+        until(
+            lambda: all(
+                b["status"]["currentHealthy"] for b in self.api.list("PodDisruptionBudget", "policy/v1")
+            )
+        )
+
+    def run(self, *workloads):
+        """Create workloads and wait until they run. Add nodes in between to decide where."""
+        self.add(*workloads)
+        for item in workloads:
+            self.await_running(item["metadata"]["name"], item["spec"].get("replicas", 1))
+
+    def await_running(self, app, count=1):
+        until(lambda: [pod["status"]["phase"] for pod in self.pods(app)] == ["Running"] * count)
+
+    def await_unschedulable(self, app, count=1):
+        until(lambda: sum("Unschedulable" in str(pod["status"]) for pod in self.pods(app)) == count)
+
+    def pods(self, app=None):
+        pods = self.api.call("GET", collection("Pod") + (f"?labelSelector=app={app}" if app else ""))["items"]
+        return [
+            p for p in pods if "deletionTimestamp" not in p["metadata"] and p["status"]["phase"] != "Failed"
+        ]
+
+    def uids(self, app=None):
+        return {pod["metadata"]["uid"] for pod in self.pods(app)}
+
+    def nodes_of(self, app):
+        return sorted(pod["spec"].get("nodeName", "") for pod in self.pods(app))
+
+    def cordoned(self):
+        return [
+            node["metadata"]["name"] for node in self.api.list("Node") if node["spec"].get("unschedulable")
+        ]
+
+    def leftovers(self):
+        """Return the names of the objects that carry a trace of a script."""
+        items = [*self.pods(), *self.api.list("Node"), *self.api.list("Deployment", "apps/v1")]
+        for kind in ("MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"):
+            if self.api.has(path := collection(kind, "admissionregistration.k8s.io/v1beta1")):
+                items += self.api.call("GET", path)["items"]
+        return [
+            i["metadata"]["name"] for i in items if "kubestow" in f"{i['spec']}{i['metadata'].get('labels')}"
+        ]
+
+    def kubestow(self, *arguments, code=0):
+        result = CliRunner().invoke(main, list(map(str, arguments)), env=self.plane.environment)
+        assert result.exit_code == code, result.output
+        return result.stdout
+
+    def ask(self, *arguments, code=0):
+        """Return the document of a command on the live cluster."""
+        live = ("--live", "--kube-version", self.plane.release, "-o", "json")
+        return json.loads(self.kubestow(*arguments, *live, code=code))
+
+    def save(self, document, name="answer.json"):
+        (self.folder / name).write_text(json.dumps(document))
+        return self.folder / name
+
+    def shell(self, command, code=0, **variables):
+        """Run a shell command; `code` None accepts any exit code."""
+        environment = {**self.plane.environment, "TMPDIR": str(self.folder), **variables}
+        result = subprocess.run(
+            ["sh", "-ec", command],
+            cwd=self.folder,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=300,
+        )
+        assert code in (None, result.returncode), f"{command}\n{result.stdout}{result.stderr}"
+        return result
+
+    def apply(self, answer, *flags, code=0, **variables):
+        """Run the script of an answer, which finds its own process id in $SCRIPT_PID."""
+        (self.folder / "plan.sh").write_text(
+            self.kubestow("apply-plan", self.save(answer), "-o", "script", *flags)
+        )
+        settings = {"APPLY": "1", "POLL_SECONDS": "0.1", "WAIT_SECONDS": "90", **variables}
+        return self.shell("export SCRIPT_PID=$$; exec sh plan.sh", code, **settings)
+
+    def kubectl_then(self, pattern, command):
+        """Return a KUBECTL that runs a command after each write whose arguments match a shell pattern."""
+        cases = f"get*|auth*|*dryRun*) ;; {pattern}) {command} ;;"
+        (self.folder / "hook.sh").write_text(f'kubectl "$@" || exit\ncase "$*" in {cases} esac\n')
+        return "sh hook.sh"
+
+    def account(self, name, role):
+        """Bind a ClusterRole to a new service account, and return the account's kubeconfig."""
+        role = {**role, "metadata": {"name": name}}
+        self.shell(
+            f"kubectl create -f {self.save(role, 'role.json').name}; kubectl create serviceaccount {name};"
+            f"kubectl create clusterrolebinding {name} --clusterrole {name} --serviceaccount default:{name}"
+        )
+        config = str(self.plane.kubeconfig(name, self.shell(f"kubectl create token {name}").stdout.strip()))
+        until(lambda: self.shell("kubectl get nodes", None, KUBECONFIG=config).returncode == 0)
+        return config
