@@ -7,6 +7,7 @@ from typing import Literal
 
 import click
 
+from .group import complain
 from .help import Command
 from .printing import Printing, printing
 
@@ -66,7 +67,7 @@ def apply_plan(
     from ..planners.apply.move_reading import moves_in
     from ..planners.apply.move_script import move_script
     from ..planners.apply.operations import operations_of
-    from ..planners.apply.reading import plan_in, read_answer, with_known_nodes
+    from ..planners.apply.reading import plan_in, read_answer
     from ..planners.apply.requests import requests_of
     from ..reports.apply import apply_report, operations_report
 
@@ -84,10 +85,12 @@ def apply_plan(
     if steering or nodes:
         raise click.UsageError("--steering and --node require a drain, rebalance or consolidation answer")
     found = plan_in(file, document, scheduler)
+    requests = requests_of(found)
     if printing.output == "script":
         from ..planners.apply.script import script_of
 
-        click.echo(script_of(found.instance, requests_of(with_known_nodes(found))), nl=False)
+        if found.placed() and not found.preconditions:
+            complain(f"warning: {file} has no preconditions, so the script checks no node; solve again")
+        click.echo(script_of(found.instance, requests), nl=False)
         return
-    requests = requests_of(found)
     printing.emit([request.document() for request in requests], partial(apply_report, found, requests))

@@ -10,8 +10,8 @@ class NodePrecondition(PlanModel):
 
     Attributes
     ----------
-    pods : tuple of str or None
-        The uids of its pods; None if they are unknown.
+    pods : tuple of str
+        The uids of its pods.
     target : bool
         Whether the plan places pods on it. The remaining fields apply to targets only.
     new : bool
@@ -25,7 +25,7 @@ class NodePrecondition(PlanModel):
     """
 
     node: str
-    pods: tuple[str, ...] | None = None
+    pods: tuple[str, ...] = ()
     target: bool = True
     new: bool = False
     cordoned: bool = False

@@ -44,7 +44,7 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
     existing = {node.name for node in snapshot.nodes}
     if isinstance(answer, Consolidation):
         snapshot = with_purchases(snapshot, answer)
-    moving = moving_of(snapshot, steps)
+    moving = moving_of(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
     rolled = {step.uncordon for step in steps if step.uncordon}
     shut = {node.name for node in snapshot.nodes if node.name in rolled and node.spec.unschedulable}
@@ -96,10 +96,13 @@ def _cordons_suffice(
     """Whether cordons hold every placed pod back, and the moves pass their replay one at a time."""
     cluster, named = moving.cluster, by_step_name(pods)
     for key in filter(None, (step.bind for step in steps)):
-        tolerations = cluster.pods[cluster.pod_index[key]].pod.spec.tolerations
-        if named[key].grouped or any(
-            tolerates(t, _CORDON, cluster.snapshot.feature_gates) for t in tolerations
-        ):
+        spec = cluster.pods[cluster.pod_index[key]].pod.spec
+        escapes = any(tolerates(item, _CORDON, cluster.snapshot.feature_gates) for item in spec.tolerations)
+        loses_domains = any(
+            item.min_domains and item.node_taints_policy == "Honor"
+            for item in spec.topology_spread_constraints
+        )
+        if named[key].grouped or escapes or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
     return not follow(moving, changes, [cluster.node_index[name] for name in shut], admit=True).fault

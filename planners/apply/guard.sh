@@ -9,7 +9,7 @@ OWNER='.metadata.ownerReferences[?(@.controller==true)]'
 POD_ROWS='{range .items[*]}{.metadata.uid}|{.metadata.namespace}|{.metadata.name}|{.spec.nodeName}|'
 POD_ROWS=$POD_ROWS'{.status.phase}|{.metadata.deletionTimestamp}|{'$OWNER'.kind}/{'$OWNER'.name}|'
 POD_ROWS=$POD_ROWS'{.metadata.generateName}|{.status.conditions[?(@.type=="Ready")].status}|'
-POD_ROWS=$POD_ROWS'{.spec.schedulingGates[*].name}{"\n"}{end}'
+POD_ROWS=$POD_ROWS'{.spec.schedulingGates[*].name}|{.status.conditions[?(@.type=="PodScheduled")].reason}{"\n"}{end}'
 NODE_ROWS='{{range .items}}{{$n := .metadata.name}}node|{{$n}}|{{.spec.unschedulable}}
 {{range .spec.taints}}taint|{{$n}}|{{.key}}={{or .value ""}}:{{.effect}}
 {{end}}{{range $k, $v := .metadata.labels}}label|{{$n}}|{{$k}}|{{$v}}
@@ -131,12 +131,12 @@ compare_nodes() {
     FILENAME == "nodes" && ($2 in asked) {
       if ($1 == "node") cordoned[$2] = $3 == "true"
       else live[$1, $2, $3] = $4
-      if ($1 == "taint" && mode != "empty" && is("target", $2) && !is("unrecorded", $2) && !($0 in expected) &&
+      if ($1 == "taint" && mode != "empty" && is("target", $2) && !($0 in expected) &&
           $3 !~ /^node.kubernetes.io\/unschedulable=|:PreferNoSchedule$/) report($2, "has the new taint " $3)
     }
     FILENAME == "pods" && ($4 in asked) && $5 !~ /Succeeded|Failed/ && !is("pod", $4 "|" $1) {
       if ($7 ~ /^(DaemonSet|Node)\// && (mode != "first" || is("new", $4) || !is("target", $4))) next
-      if (is("unrecorded", $4) || lenient == 1 && mode != "empty" && is("target", $4)) next
+      if (lenient == 1 && mode != "empty" && is("target", $4)) next
       report($4, "runs pod " $2 "/" $3 ", which the plan does not expect")
     }
     END {

@@ -78,7 +78,9 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
     nodes = tuple(n.model_copy(update={"node": names.get(n.node, n.node)}) for n in moves.execution.nodes)
     if len({node.node for node in nodes}) < len(nodes):
         raise InputError(file, "", "--node", "two nodes have the same name; give each new node its own")
-    steps = tuple(s.model_copy(update={"node": names[s.node]}) if s.node in names else s for s in moves.steps)
+    steps = tuple(
+        s.model_copy(update={"node": names[s.node or ""]}) if s.node in names else s for s in moves.steps
+    )
     return Moves(moves.instance, steps, moves.execution.model_copy(update={"nodes": nodes}), moves.steering)
 
 

@@ -3,11 +3,11 @@
 
 # load SLOT: set the pod's variables from the latest list; $present is 0 if it is gone
 load() {
-  IFS='|' read -r uid namespace name node phase deleted owner prefix ready gates <"$work/slot.$1"
+  IFS='|' read -r uid namespace name node phase deleted owner prefix ready gates reason <"$work/slot.$1"
   present=0
   if grep "^$uid|" "$work/in.$namespace" >"$work/row"; then
     present=1
-    IFS='|' read -r uid namespace name node phase deleted owner prefix ready gates <"$work/row"
+    IFS='|' read -r uid namespace name node phase deleted owner prefix ready gates reason <"$work/row"
   fi
 }
 
@@ -187,9 +187,19 @@ is_bound() {
   [ -n "$node" ]
 }
 
+# A released pod that stays unschedulable is down, so it is not given the whole timeout.
+has_landed() {
+  if is_bound; then return 0; fi
+  if [ "$reason" = Unschedulable ] && [ "$(date +%s)" -gt "$patience" ] && grep -qF "$GATE" "$work/slot.$1"; then
+    fail "$current: the pod is unschedulable; $detail"
+  fi
+  return 1
+}
+
 # await_landing SLOT NODE
 await_landing() {
-  await_pod is_bound "$1"
+  patience=$(($(date +%s) + WAIT_SECONDS / 10 + 30))
+  await_pod has_landed "$1"
   [ "$node" = "$2" ] || fail "$current: pod $namespace/$name landed on $node"
 }
 

@@ -10,7 +10,6 @@ from pydantic import ValidationError
 from ...instances.parsing.documents import the_document
 from ...instances.parsing.files import read_file
 from ...models.errors import InputError
-from ...models.node_precondition import NodePrecondition
 from ...models.plan import Plan
 from ...models.plan_model import check_version
 from ...models.validation.creation.names import label_name, subdomain
@@ -19,6 +18,7 @@ from .shell import node_facts
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from ...models.node_precondition import NodePrecondition
     from ...models.plan_objects import PlanObjects
 
 _WANTED = "a plan, as `kubestow solve -o json` prints it"
@@ -77,12 +77,6 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
     refuse(file, plan)
     return plan
-
-
-def with_known_nodes(plan: Plan) -> Plan:
-    """Require of a plan without preconditions at least that its target nodes exist."""
-    nodes = tuple(NodePrecondition(node=node) for node in dict.fromkeys(s.node for s in plan.steps) if node)
-    return plan.model_copy(update={"preconditions": plan.preconditions or nodes})
 
 
 def refuse(file: str, plan: Plan) -> None:

@@ -39,7 +39,8 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
     """
     if any(request.precondition for request in requests):
         return "\n".join(_guarded(name, requests)) + "\n"
-    lines = [library("common", "requests"), f"printf '%s\\n' {quote(f'plan of {name}')}"]
+    nothing_to_clean = '[ "${CLEANUP:-0}" != 1 ] || exit 0'
+    lines = [library("common", "requests"), nothing_to_clean, f"printf '%s\\n' {quote(f'plan of {name}')}"]
     lines += [_line(request) for request in requests]
     lines.append(_epilogue(requests))
     return "\n".join(lines) + "\n"
@@ -54,8 +55,6 @@ def _guarded(name: str, requests: Sequence[Request]) -> Iterator[str]:
     yield from (f"  {_line(item)}" for item in requests if item.step is None and not item.precondition)
     yield "}"
     yield join(["begin", f"plan of {name}"])
-    if any(node.pods is None for node in nodes.values()):
-        yield "echo 'warning: this plan has no record of its nodes; run kubestow check --live first' >&2"
     yield "check_pods"
     yield join(["check_cluster", *nodes])
     yield join(["hold_scheduler", *nodes])

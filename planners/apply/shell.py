@@ -26,9 +26,8 @@ def node_facts(nodes: Iterable[NodePrecondition]) -> Iterator[tuple[str, ...]]:
     """Yield the records that `check_nodes` in guard.sh compares with the cluster."""
     for node in nodes:
         flags = {"target": node.target, "new": node.new, "cordoned": node.cordoned}
-        flags["unrecorded"] = node.pods is None
         yield from ((flag, node.node) for flag, value in flags.items() if value)
-        yield from (("pod", node.node, uid) for uid in node.pods or ())
+        yield from (("pod", node.node, uid) for uid in node.pods)
         yield from (("taint", node.node, taint) for taint in node.taints)
         yield from (("label", node.node, key, value) for key, value in node.labels.items())
         yield from (("offers", node.node, name, f"{amount:.3f}") for name, amount in node.allocatable.items())

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ...framework.build import build_cluster
 from ...instances.what_if.apply import changed_by
 from ...instances.what_if.file import read_changes
 from ...models.eviction_limits import EvictionLimits
@@ -13,7 +14,8 @@ from ...models.moves import MoveOptions
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
-from ..disruption.moves.moving import moving
+from ...simulation.node_pods import NodePods
+from ..disruption.moves.moving import moving_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -50,10 +52,14 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
         return snapshot
     changes = read_changes("changes", answer.changes)
     additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
-    return changed_by(snapshot, replace(changes, changes=additions)).snapshot
+    changed = changed_by(snapshot, replace(changes, changes=additions))
+    after, pods = changed.snapshot, NodePods(snapshot, changed.snapshot)
+    new = (node for node in after.nodes if node.name in changed.new_nodes)
+    daemons = (pod for node in new for pod in pods.of(node, changed.peers.get(node.name, ())))
+    return replace(after, pods=(*after.pods, *daemons))
 
 
-def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep]) -> Moving:
+def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False) -> Moving:
     """Index a cluster with a replacement for each evicted pod; returning nodes are uncordoned."""
     leaving, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
     shut = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
@@ -61,6 +67,5 @@ def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep]) -> Moving:
         changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in shut))
         snapshot = replace(snapshot, nodes=changed_by(snapshot, changes).snapshot.nodes)
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
-    return moving(
-        replace(snapshot, limits=EvictionLimits(evictions=0)), options, lambda pod, _: pod in leaving
-    )
+    cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
+    return moving_in(cluster, options, lambda pod, _: pod in leaving, drain=drain, rolling=any(returning))

@@ -130,7 +130,8 @@ class Enough(Exception):
     """Ends the loop of the exporter."""
 
 
-def test_it_goes_on_after_an_error_and_serves_the_last_round(monkeypatch):
+@pytest.mark.parametrize("error, prefix", [(KubestowError, ""), (MemoryError, "MemoryError: ")])
+def test_it_goes_on_after_an_error_and_serves_the_last_round(error, prefix, monkeypatch):
     """Rounds come at the interval; the second one fails; then the server is asked."""
     served, waited, rounds = [], [], []
     serve = Metrics.serve
@@ -141,7 +142,7 @@ def test_it_goes_on_after_an_error_and_serves_the_last_round(monkeypatch):
     def solve(snapshot, options):
         rounds.append(options.time_limit)
         if len(rounds) == 2:
-            raise KubestowError("no such thing")
+            raise error("no such thing")
         return MEASURES
 
     def sleep(seconds):
@@ -153,7 +154,7 @@ def test_it_goes_on_after_an_error_and_serves_the_last_round(monkeypatch):
     monkeypatch.setattr("kubestow.commands.exporter.rest", sleep)
     result = run(INSTANCE, "--interval", "1h", "--listen", "127.0.0.1:0", "--time-limit", "7", "-q")
     assert result.exit_code == 70  # the test's own exception
-    assert "kubestow: error: no such thing\n" in result.stderr
+    assert f"kubestow: error: {prefix}no such thing\n" in result.stderr
     assert rounds == [7, 7]
     assert all(0 < seconds <= 3600 for seconds in waited)
     with urllib.request.urlopen(f"http://127.0.0.1:{served[0]}/metrics", timeout=30) as answer:

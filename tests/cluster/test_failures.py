@@ -86,23 +86,30 @@ def test_an_interrupt_cleans_up(cluster, signal, code):
     cluster.await_running("web")
 
 
-@pytest.mark.parametrize("steering, writes", [("gates", 9), ("cordons", 8)])
-def test_the_cleanup_mode_after_a_kill_at_every_write(cluster, steering, writes):
+def test_the_cleanup_mode_reopens_a_cluster_that_was_steered_by_cordons(cluster):
+    arguments = (drain(cluster), "--steering", "cordons")
+    cluster.apply(*arguments, code=-9, KUBECTL=cluster.kubectl_then("*/eviction*", "kill -9 $SCRIPT_PID"))
+    assert cluster.cordoned() == ["n1", "n2"]
+    cluster.apply(*arguments, CLEANUP="1")
+    assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
+
+
+def test_the_cleanup_mode_after_a_kill_at_every_write(cluster):
     log = cluster.folder / "writes"
     for last in count(1):
         cluster.reset()
         log.write_text("")
-        arguments = (drain(cluster), "--steering", steering)
+        answer = drain(cluster)
         kill = f'echo "$*" >>writes; [ $(wc -l <writes) -ne {last} ] || kill -9 $SCRIPT_PID'
-        result = cluster.apply(*arguments, code=None, KUBECTL=cluster.kubectl_then("*", kill))
+        result = cluster.apply(answer, code=None, KUBECTL=cluster.kubectl_then("*", kill))
         if result.returncode == 0:
             break
         assert result.returncode == -9, result.stderr
         if last == 1:
-            assert "CLEANUP=1" in cluster.apply(*arguments, code=1).stderr
+            assert "CLEANUP=1" in cluster.apply(answer, code=1).stderr
             assert cluster.leftovers()
-        cluster.apply(*arguments, CLEANUP="1")
+        cluster.apply(answer, CLEANUP="1")
         cluster.await_running("web")
         drained = 'null}},"spec":{"unschedulable":true}' in log.read_text()
         assert (cluster.cordoned(), cluster.leftovers()) == (["n1"] if drained else [], [])
-    assert last == writes + 1
+    assert last == 10

@@ -197,6 +197,8 @@ def _workload(
         # These controllers may keep the pending pod. The selector spares it if it has been bound meanwhile.
         selector = f"metadata.name={_name(pod.name)},spec.nodeName="
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
+        generation = f"$(kubectl get {where} -o jsonpath={{.metadata.generation}})"
+        commands.append(f'kubectl wait {where} "--for=jsonpath={{.status.observedGeneration}}={generation}"')
         yield " && ".join((*commands, f"{delete} --wait=false"))
         return
     if workload.spec.replicas > 1 and workload.spec.strategy.type == "RollingUpdate":

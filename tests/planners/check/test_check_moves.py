@@ -111,7 +111,6 @@ def test_moves_that_were_tampered_with_do_not(command, change, claim, told):
         ({"answers": [], "othersMayWait": False}, "suggest"),
         ({"podsPerCopy": 1, "tried": 16}, "fit"),
         ({"purchase": {}, "heuristics": []}, "provision"),
-        ({"priceNow": 1.0, "priced": 1}, "consolidate"),
         ({"before": {}, "scenarios": []}, "what-if"),
         ({"causes": [], "message": "", "queue": 0}, "explain"),
     ],

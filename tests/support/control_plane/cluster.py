@@ -9,9 +9,9 @@ from kubestow.cli import main
 from support.control_plane.client import NAMESPACE, collection, until
 from support.control_plane.objects import DRA, resource, shared_objects
 
-REMOVED_BETWEEN_TESTS = {
-    "apps/v1": ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"),
-    "batch/v1": ("Job",),
+WORKLOADS = {"apps/v1": ("Deployment", "StatefulSet", "DaemonSet"), "batch/v1": ("Job",)}
+OTHER_OBJECTS = {
+    "apps/v1": ("ReplicaSet",),
     "policy/v1": ("PodDisruptionBudget",),
     "v1": ("Pod", "PersistentVolumeClaim", "PersistentVolume", "Node", "LimitRange", "ResourceQuota"),
     DRA: ("ResourceSlice", "ResourceClaim"),
@@ -25,13 +25,17 @@ class Cluster:
         until(lambda: self.api.has(f"{collection('ServiceAccount')}/default"))
 
     def reset(self):
-        def remove(kind, version):
-            options = {"gracePeriodSeconds": 0, "propagationPolicy": "Background"}
-            return self.api.call("DELETE", collection(kind, version), options)["items"]
+        """Delete workloads in the foreground first, so that no controller recreates a pod afterwards."""
+
+        def remove(kinds, propagation):
+            options = {"gracePeriodSeconds": 0, "propagationPolicy": propagation}
+            paths = [collection(kind, version) for version, names in kinds.items() for kind in names]
+            return [path for path in paths if self.api.call("DELETE", path, options)["items"]]
 
         self.plane.kubelet.frozen.clear()
-        kinds = [(kind, version) for version, names in REMOVED_BETWEEN_TESTS.items() for kind in names]
-        until(lambda: not [kind for kind in kinds if remove(*kind)])
+        paths = remove(WORKLOADS, "Foreground")
+        until(lambda: not any(self.api.call("GET", path)["items"] for path in paths))
+        until(lambda: not remove(OTHER_OBJECTS, "Background"))
 
     def add(self, *objects):
         """Create objects, and wait until new nodes are schedulable and budgets are computed."""
@@ -40,7 +44,8 @@ class Cluster:
         until(lambda: "node.kubernetes.io/not-ready" not in str([n["spec"] for n in self.api.list("Node")]))
         until(
             lambda: all(
-                b["status"]["currentHealthy"] for b in self.api.list("PodDisruptionBudget", "policy/v1")
+                b["status"]["currentHealthy"] >= b["status"]["expectedPods"] > 0
+                for b in self.api.list("PodDisruptionBudget", "policy/v1")
             )
         )
 

@@ -106,7 +106,8 @@ class ControlPlane:
         self._stop("kube-scheduler")
 
     def _start_api_server(self):
-        request = "req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=test -keyout tls.key -out tls.crt"
+        request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=test"
+        request += " -keyout tls.key -out tls.crt"
         command = [self._bin / "openssl", *request.split(), "-addext", "subjectAltName=IP:127.0.0.1"]
         subprocess.run(command, cwd=self.folder, check=True, capture_output=True)
         token = secrets.token_hex(16)
@@ -136,7 +137,7 @@ class ControlPlane:
             "--token-auth-file=tokens.csv",
             "--service-cluster-ip-range=10.96.0.0/24",
             "--service-account-issuer=https://127.0.0.1",
-            "--service-account-key-file=tls.key",
+            "--service-account-key-file=tls.crt",
             "--service-account-signing-key-file=tls.key",
         )
         self._await(self.api, "/readyz")

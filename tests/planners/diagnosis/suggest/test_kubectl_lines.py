@@ -1,0 +1,31 @@
+"""The text of suggested commands; tests/cluster runs them."""
+
+import json
+
+import pytest
+from support.control_plane.objects import bare, node, workload
+
+import kubestow as ks
+from kubestow.models.inputs.changes import LIKE, AddNodes, ChangeSet, CordonNode, DeletePod
+from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
+
+
+@pytest.mark.parametrize("name", ["--all", "a\ntouch hit", "a\rb", "$(touch hit)"])
+def test_an_invalid_name_appears_only_in_comments(name):
+    changes = (CordonNode(name, on=False), DeletePod(f"pod/shop/{name}"), AddNodes(LIKE + name))
+    lines = "\n".join(kubectl_lines(None, ChangeSet(name="test", changes=changes))).splitlines()
+    assert [line[0] for line in lines] == ["#", "#"]
+
+
+def test_what_admission_added_stays_out_of_the_template(tmp_path):
+    pod = bare("web-0", 4000, tolerations=[{"key": "injected", "operator": "Exists"}])
+    pod["spec"]["containers"].append({"name": "proxy", "resources": {"requests": {"cpu": "1"}}})
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "controller": True}
+    pod["metadata"]["ownerReferences"] = [owner]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps([node("n1", taint="team"), workload("web", 4000, kind="StatefulSet"), pod]))
+    [line] = ks.suggest(file, alternatives=1).answer.answers[0].suggestions[0].kubectl
+    assert '"key":"team"' in line
+    assert "-c main --requests=cpu=3 " in line
+    assert "injected" not in line
+    assert "proxy" not in line
