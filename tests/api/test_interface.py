@@ -110,7 +110,7 @@ def test_a_plan_of_made_up_objects_is_not_carried_out(compared):
 def test_a_plan_of_a_dump_is_carried_out_request_by_request():
     pod = ks.pod("p").changed(lambda manifest: manifest["metadata"].update(uid="u-1"))
     requests = yaml.safe_load(ks.greedy(ks.cluster(ks.node("a"), pod)).to_manifest())
-    assert [request["action"] for request in requests] == ["check", "bind"]
+    assert [request["action"] for request in requests] == ["check", "check", "bind"]
 
 
 def test_a_pod_that_waits_is_explained_and_proven():
