@@ -3,17 +3,18 @@
 Sources: KEP-4381; kubernetes pkg/controller/resourceclaim.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from ..framework.dra.allocation import Allocation
 from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod, PodResourceClaimStatus
+from ..models.kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus
 from ..models.kubernetes.resource_api import (
     AllocationResult,
     ResourceClaim,
     ResourceClaimConsumerReference,
     ResourceClaimTemplate,
 )
+from ..models.kubernetes.scheduling import PodGroup
 from ..models.lifecycle.new_claims import device_claim
 from .agenda import LATE
 from .world import World
@@ -45,18 +46,34 @@ class ClaimController:
         pod = self._world.pod(key)
         if pod is None:
             return
-        known = {status.name for status in pod.status.resource_claim_statuses}
-        made = list(pod.status.resource_claim_statuses)
-        for wanted in pod.spec.resource_claims:
+        group = self._group(pod)
+        shared = group.spec.resource_claims if group else ()
+        if group and (made := self._create(group, shared)) != group.status.resource_claim_statuses:
+            status = group.status.model_copy(update={"resource_claim_statuses": made})
+            self._world.change(group, group.model_copy(update={"status": status}))
+        own = (entry for entry in pod.spec.resource_claims if entry not in shared)
+        self._world.edit(pod, resource_claim_statuses=self._create(pod, own))
+
+    def _group(self, pod: Pod) -> PodGroup | None:
+        """Return a pod's group, if groups can have claims."""
+        reference = pod.spec.scheduling_group
+        if reference is None or not self._world.gates.enabled("DRAWorkloadResourceClaims"):
+            return None
+        return self._world.objects.get(PodGroup, f"{pod.namespace}/{reference.pod_group_name}")
+
+    def _create(
+        self, owner: Pod | PodGroup, entries: Iterable[PodResourceClaim]
+    ) -> tuple[PodResourceClaimStatus, ...]:
+        statuses = {status.name: status for status in owner.status.resource_claim_statuses}
+        for entry in entries:
             template = self._world.objects.get(
-                ResourceClaimTemplate, f"{pod.namespace}/{wanted.resource_claim_template_name}"
+                ResourceClaimTemplate, f"{owner.namespace}/{entry.resource_claim_template_name}"
             )
-            if template is None or wanted.name in known:
-                continue
-            claim = device_claim(pod, wanted.name, template.spec.spec, template.spec.metadata)
-            self._world.put(claim)
-            made.append(PodResourceClaimStatus(name=wanted.name, resource_claim_name=claim.name))
-        self._world.edit(pod, resource_claim_statuses=tuple(made))
+            if template is not None and entry.name not in statuses:
+                claim = device_claim(owner, entry.name, template.spec.spec, template.spec.metadata)
+                self._world.put(claim)
+                statuses[entry.name] = PodResourceClaimStatus(name=entry.name, resource_claim_name=claim.name)
+        return tuple(statuses.values())
 
     def allocate(self, key: str, allocation: Allocation) -> bool:
         """Write an allocation into a claim; return whether the claim is there."""
@@ -97,6 +114,13 @@ class ClaimController:
         """Return the claims of a pod that are there."""
         names = [entry.resource_claim_name for entry in pod.spec.resource_claims]
         names += [status.resource_claim_name for status in pod.status.resource_claim_statuses]
+        if group := self._group(pod):
+            shared = {entry.name for entry in pod.spec.resource_claims if entry in group.spec.resource_claims}
+            names += [
+                item.resource_claim_name
+                for item in group.status.resource_claim_statuses
+                if item.name in shared
+            ]
         found = (self._world.objects.get(ResourceClaim, f"{pod.namespace}/{name}") for name in names if name)
         return [claim for claim in found if claim is not None]
 

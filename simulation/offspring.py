@@ -9,16 +9,19 @@ Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
-from ..models.kubernetes.admission_policies import ResourceQuota, ResourceQuotaStatus
+from ..models.kubernetes.admission import PriorityClasses, admit
+from ..models.kubernetes.admission_policies import ResourceQuota
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
 from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import PodFactory, from_template
-from .snapshots import snapshot_of_store
+from ..models.lifecycle.quotas import Quotas
+from .snapshots import objects_of, snapshot_of_store
 from .world import World
 
 Key = tuple[str, str]
@@ -60,6 +63,8 @@ class Offspring:
             owned[new.key] = None
         elif old is not None:
             owned.pop(old.key, None)
+            for claim in ephemeral_claims(old) if isinstance(old, Pod) else ():
+                self._world.change(self._world.objects.get(PersistentVolumeClaim, claim.key), None)
 
     def deleted(self, item: KubeObject) -> None:
         """Take note of a workload that is deleted: its pods are garbage from now on."""
@@ -124,7 +129,7 @@ class Offspring:
             pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
         pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
         claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
-        accepted, reason = self._headroom([pod, *claims])
+        accepted, reason = self._headroom(pod, item)
         if not accepted:
             world.record.note(f"{item.kind} {item.key} cannot create a pod: {reason}")
             return False
@@ -136,17 +141,26 @@ class Offspring:
             world.put(claim)
         return True
 
-    def _headroom(self, objects: list[KubeObject]) -> tuple[int, str]:
+    def _headroom(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
         world = self._world
         quotas = tuple(
-            quota.model_copy(update={"status": ResourceQuotaStatus()})
-            for quota in world.objects.all(ResourceQuota)
-            if quota.namespace == objects[0].namespace
+            quota for quota in world.objects.all(ResourceQuota) if quota.namespace == pod.namespace
         )
         if not quotas:
-            return world.factory.headroom(objects)
-        now = snapshot_of_store(world.objects, world.scenario.snapshot, world.now, resource_quotas=quotas)
-        return PodFactory(now).headroom(objects)
+            return world.factory.headroom([pod])
+        # A quota's status describes the start, so charge the difference since then.
+        start, now = (
+            world.scenario.snapshot,
+            snapshot_of_store(world.objects, world.scenario.snapshot, world.now),
+        )
+        factory = PodFactory(now)
+        factory.quotas = Quotas(replace(start, resource_quotas=quotas))
+        factory.quotas.charge(objects_of(start), -1)
+        for other in now.pods:
+            if not other.spec.node_name:  # the claim controller may not have seen it yet
+                factory.store(factory.with_claims(other))
+        factory.quotas.charge(objects_of(factory.result()))
+        return factory.headroom(factory.with_claims(admit(pod, PriorityClasses(now.priority_classes)), owner))
 
 
 def _refers(pod: Pod, item: KubeObject) -> bool:

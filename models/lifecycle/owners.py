@@ -72,8 +72,14 @@ class Owners:
         self._by_key = {(item.kind, item.key): item for item in workloads}
 
     def of(self, item: KubeObject) -> PodOwner | None:
-        """Return an object's controller, if it is in the snapshot."""
+        """Return an object's controller, if it is known; a Deployment stands in for a missing ReplicaSet."""
         reference, owner = item.metadata.controller, self._by_key.get(owner_key(item))
+        if reference and owner is None and reference.kind == "ReplicaSet":  # named DEPLOYMENT-HASH
+            suffix = "-" + item.metadata.labels.get("pod-template-hash", "")
+            if reference.name.endswith(suffix):
+                return self._by_key.get(
+                    ("Deployment", f"{item.namespace}/{reference.name.removesuffix(suffix)}")
+                )
         if reference is None or owner is None:
             return None
         same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])

@@ -11,6 +11,7 @@ from typing import Any, Final, TypeVar
 
 from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
+from ..kubernetes.annotations import VPA_UPDATES
 from ..kubernetes.defaulting import default_pod
 from ..kubernetes.meta import Condition, KubeObject
 from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
@@ -99,16 +100,17 @@ class PodFactory:
         running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
         for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
             if owner := self.owners.of(pod):
-                found[owner_key(pod)] = found[owner_key(owner)] = pod
+                found[owner.kind, owner.key] = found[owner_key(owner)] = pod
         found.pop(("", ""), None)
         return found
 
     def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Apply LimitRange defaults, what webhooks added to a sibling, and the RuntimeClass."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
-        sibling = sibling or self._siblings.get(owner_key(pod))
-        if sibling and (template := self.owners.template(sibling)):
-            base = self._snapshot.original_templates.get(owner_key(sibling), template)
+        if sibling is None and (owner := self.owners.of(pod)):
+            sibling = self._siblings.get((owner.kind, owner.key)) or self._siblings.get(owner_key(owner))
+        if sibling and (owner := self.owners.of(sibling)) and (template := self.owners.template(sibling)):
+            base = self._snapshot.original_templates.get((owner.kind, owner.key), template)
             pod = with_injected(pod, sibling, base.spec)
             name = pod.spec.priority_class_name
             known = self._priorities.get(name) if name else None
@@ -150,6 +152,7 @@ class PodFactory:
             *(id(part or None) for part in parts),
             spec.priority,
             spec.scheduler_name,
+            VPA_UPDATES in old.metadata.annotations,
             spec.resource_claims,
         )
         if key not in self._replacements:

@@ -47,8 +47,9 @@ FAMILIES = {
     "priority": ({"priorityClassName": "high"}, [priority_class("high", 9)]),
     "budget": ({}, [budget(minAvailable=1)]),
     "gang": (MEMBER, [gang(2)]),
+    "gang with a claim": (MEMBER | USES_GPU, [gang(2, **USES_GPU), *gpus("xy")]),
 }
-pytestmark = pytest.mark.parametrize("seed", range(few_or_all(2, 20)))
+pytestmark = pytest.mark.parametrize("seed", range(few_or_all(1, 20)))
 
 
 def drawn(family, seed):
@@ -73,7 +74,7 @@ def placed(snapshot, *scenarios):
 
 
 # `fit` copies a gang, whereas scaling adds members to it.
-@pytest.mark.parametrize("family", [name for name in FAMILIES if name != "gang"])
+@pytest.mark.parametrize("family", [name for name in FAMILIES if "gang" not in name])
 def test_fit_agrees_with_scaling(family, seed):
     template, objects = drawn(family, seed)
     snapshot = cluster(*objects, *replicas("", template=template))

@@ -132,3 +132,9 @@ def test_a_group_shrinks_to_its_min(minimum, moves):
     found = kubestow.consolidate(snapshot, offers(offer("m", min=minimum)), workers=1).answer
     assert (found.optimal.price, len(found.optimal.moves), found.status) == (minimum, moves, "OPTIMAL")
     assert len(found.protected) == min(minimum, 4)
+
+
+def test_a_suggestion_names_the_similar_pods_that_it_helps():
+    snapshot = cluster(node("a", cpu="2", unschedulable=True), *(pod(f"p{k}") for k in range(5)))
+    [answer] = kubestow.suggest(snapshot, alternatives=1, workers=1).answer.answers
+    assert (len(answer.alike), len(answer.suggestions[0].also_placed)) == (4, 1)

@@ -20,9 +20,11 @@ from support.lifecycle import (
     replicas,
     spread,
 )
+from support.simulating import Run
 from support.what_if import changed, node, pod, priority_class, workload
 
 import kubestow
+from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.requests import pod_requests
 
 
@@ -61,11 +63,15 @@ COPIES = {
 
 
 @pytest.mark.parametrize("template, objects, copies", COPIES.values(), ids=COPIES)
-def test_fit_and_expand_place_as_many_as_the_cluster_would(template, objects, copies):
+def test_fit_expand_and_simulate_place_as_many_as_the_cluster_would(template, objects, copies):
     objects = [node("a"), workload("Deployment", "web", template=template, replicas=5), *objects]
     found = kubestow.fit(cluster(*objects), "deploy/web", workers=1).to_dict()["optimal"]
     assert (found["copies"], found["proven"]) == (copies, True)
     assert len(kubestow.solve(cluster(*objects, expand=True), workers=1).to_dict()["bindings"]) == copies
+    assert (
+        len(Run(Scenario(name="new", snapshot=cluster(*objects), duration=30 * 10**9)).of("PodBound"))
+        == copies
+    )
 
 
 CRON = {
@@ -132,6 +138,14 @@ def test_what_an_edit_removes_from_a_template_is_not_taken_for_injected():
     assert pod_requests(changed(snapshot, edit, {"scale": "rs/web", "replicas": 2}).snapshot.pods[-1]) == {
         "cpu": 1000
     }
+
+
+def test_a_deployment_stands_in_for_a_missing_replica_set():
+    old = pod("old", "a", "ReplicaSet/web-7d4", labels={"pod-template-hash": "7d4"}, initContainers=[SIDECAR])
+    after = changed(
+        cluster(node("a"), workload("Deployment", "web"), old), {"scale": "deploy/web", "replicas": 2}
+    )
+    assert [pod_requests(item) for item in after.snapshot.pods] == [{"cpu": 1500}] * 2
 
 
 def test_scaling_down_frees_quota():

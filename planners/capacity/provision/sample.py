@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import product
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -57,8 +57,16 @@ class Sample:
 
     def _for_daemons(self, node: int) -> int:
         """Bound the copies of a node whose daemons can satisfy an affinity or fill up a spread domain."""
+        cluster = self.problem.cluster
+        bounds = (
+            self.problem.memo(("copies of daemon", cluster.pods[i].label_cls), partial(self._for_daemon, i))
+            for i in self.problem.state.pods_on(node)
+        )
+        return max(bounds, default=0)
+
+    def _for_daemon(self, daemon: int) -> int:
         cluster, most = self.problem.cluster, 0
-        for cls, daemon in product(self.problem.classes, self.problem.state.pods_on(node)):
+        for cls in self.problem.classes:
             if any(matches_incoming(cluster, term, daemon) for term in required_affinity(cluster, cls.pod)):
                 most = max(most, 1)
             for constraint in hard_constraints(cluster, cls.pod):
