@@ -1,7 +1,8 @@
 """A linear relaxation over node pools, which bounds the tiers of placements, violations and evictions.
 
-A pool is a set of nodes that the same classes may use and that share their spread domains. Variables count
-the placed pods of each class and the victims of each group in each pool. Rows state:
+A pool is a set of nodes that the same classes may use and that share their spread domains. Nodes with
+stranded capacity are pools of their own. Variables count the placed pods of each class and the victims of
+each group in each pool. Rows state:
 
 - the capacities (`solver.bounds.capacities`) summed over a pool, and cuts for large pods (`rounding_cuts`);
 - PodDisruptionBudgets and the limits on evictions;
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import PodClass, Problem, VictimClass
     from ...encoders.topology_spread import SpreadGroup
     from ...framework.index.affinity import AffinityTerm
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.vocabulary.arrays import Bools, Ints
     from ..deadline import Deadline
     from .safe_bounds import Floats
 
@@ -61,6 +62,7 @@ def node_pools(problem: Problem) -> Ints:
         concerned[cls.mask.astype(np.int32).tobytes()] += cls.size
     for group in spread_groups(problem, hard_constraints):
         concerned[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
+    concerned[_stranded(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 4
     pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
     for division, _ in concerned.most_common():
         labels = np.frombuffer(division, dtype=np.int32).astype(np.int64)
@@ -68,6 +70,14 @@ def node_pools(problem: Problem) -> Ints:
         if len(distinct) <= _MOST_POOLS:
             pools = finer.astype(np.int64)
     return pools
+
+
+def _stranded(problem: Problem) -> Bools:
+    """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
+    usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
+    cpu, memory = np.maximum(problem.free_now[:2], 0) * usage[::-1, None]
+    scarce, other = (cpu, memory) if cpu.sum() < memory.sum() else (memory, cpu)
+    return np.asarray(3 * other < scarce)
 
 
 class PoolRelaxation:

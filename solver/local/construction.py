@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 
 # Nodes that are compared for one pod, before all nodes are.
 _WINDOW: Final = 256
+# Slightly above 1, so that equal losses go to the emptier node.
+_WORST_FIT: Final = 1.02
+_PLENTY: Final = 1e30
 
 
 def load(layout: Layout, nodes: Sequence[int]) -> None:
@@ -80,7 +83,8 @@ def pack(
 ) -> list[Item]:
     """Evict the selected victims, and place the selected pods, the largest and most constrained first.
 
-    Each pod takes the node that keeps most of its scarcest dimension, so that no dimension strands another.
+    A node's usable capacity is the share of the remaining demand that its scarcest dimension can hold. Each
+    pod takes the node that loses least of it, so that no dimension strands another.
     Returns the selected pods that found no node. The layout needs a `repair` afterwards.
     """
     layout.restore([item.node if item.pinned else item.home for item in layout.items])
@@ -131,10 +135,11 @@ def _spread_out(
         demand, order = capacities.demand[item.kind], orders[item.region]
         start, asked = _WINDOW * (random.randrange(len(order)) // _WINDOW), np.flatnonzero(demand)[:, None]
         for nodes in () if item.kind in hopeless else (order[start : start + _WINDOW], order):
-            kept = ((free[asked, nodes] - demand[asked]) / np.maximum(remaining[asked], 1)).min(
-                axis=0, initial=np.inf
-            )
-            best = nodes[np.argsort(-kept, kind="stable")[: np.count_nonzero(kept >= 0)]]
+            scale = np.maximum(remaining[asked], 1)
+            shares = free[asked, nodes] / scale
+            kept = (shares - demand[asked] / scale).min(axis=0, initial=_PLENTY)
+            loss = np.where(kept >= 0, shares.min(axis=0, initial=_PLENTY) - _WORST_FIT * kept, np.inf)
+            best = nodes[np.argsort(loss, kind="stable")[: np.count_nonzero(kept >= 0)]]
             if (node := next((n for n in best.tolist() if layout.fits(item, n)), OUT)) != OUT:
                 layout.put(item, node)
                 free[:, node] -= demand

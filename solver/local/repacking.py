@@ -18,9 +18,10 @@ if TYPE_CHECKING:
     from .items import Item
     from .layout import Layout
 
-# Pods taken off each node, and the share of the moves that exchange victims.
+# Pods taken off each node, and the shares of the moves that exchange victims or prefer lean pods.
 _TAKEN: Final = 5
 _EXCHANGE: Final = 0.5
+_LEAN: Final = 0.3
 
 
 class Repacker:
@@ -58,8 +59,13 @@ class Repacker:
                 free[node] += pool[-1].need
             if free[node] & guard != guard:
                 return None
-        pool.sort(key=lambda item: -item.units * random() if item.node != OUT else -item.units)
-        for node in sorted(free, key=lambda _: random()):
+        order = list(free)
+        if random() < _LEAN:  # another dimension may strand the first node: give it the pods that need least
+            pool.sort(key=lambda item: item.size / item.units)
+        else:
+            pool.sort(key=lambda item: -item.units * random() if item.node != OUT else -item.units)
+            order.sort(key=lambda _: random())
+        for node in order:
             for item in self._fill(node, free[node], pool):
                 pool.remove(item)
                 free[node] -= item.need

@@ -30,7 +30,7 @@ from ..plans.preemptors import serves
 from .candidate import refused
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ...framework.dra.allocation import Allocation
     from ...framework.vocabulary.arrays import Bools, Ints
@@ -47,8 +47,6 @@ _SOFT_PLUGINS: Final = (
     names.INTER_POD_AFFINITY,
 )
 _PASSES: Final = 2
-# Full nodes tried for one pod, and pod classes tried on each of them.
-_SWAP_NODES: Final = 3
 _SWAP_PARTNERS: Final = 4
 # The rest of the time is for the replay.
 _SEARCH_SHARE: Final = 0.6
@@ -95,7 +93,11 @@ class _Relocation:
             consumers = self._state.claims.reserved.get(key, ())
             if len(consumers) == 1 and isinstance(pod := next(iter(consumers)), int):
                 self.claims.setdefault(pod, []).append(key)
-        self._movable = dict.fromkeys(self._unshared())
+        self._movable = list(self._unshared())
+        self._pods = np.array(self._movable, dtype=np.int64)
+        self._class = np.array([info.cls for info in cluster.pods])
+        self._soft = np.zeros(len(cluster.pods), dtype=np.bool_)
+        self._soft[self._pods] = [has_soft_constraints(cluster, pod) for pod in self._movable]
 
     def _unshared(self) -> Iterable[int]:
         """Yield the new pods that share no claim; a shared claim ties its pods to where it was bound."""
@@ -122,19 +124,18 @@ class _Relocation:
     def run(self, deadline: Deadline) -> None:
         """Revisit each pod, those with soft constraints first."""
         self._rename()
-        soft = dict.fromkeys(i for i in self._movable if has_soft_constraints(self._cluster, i))
-        plain = [i for i in self._movable if i not in soft]
-        for _ in range(_PASSES):
-            before = len(self.edits)
-            for pods in (soft, plain):
-                for step in (self._follow_baseline, self._follow_scores):
-                    for pod in pods:
-                        if deadline.expired:
-                            return
-                        if self._baseline.get(pod) != self._node(pod):
-                            step(pod)
-            if len(self.edits) == before:
-                return
+        seen: dict[object, int] = {}  # the number of edits when a step last looked at a pod
+        soft, plain = (self._pods[self._soft[self._pods] == flag].tolist() for flag in (True, False))
+        for pods in (soft, plain, soft):
+            for step in (self._follow_baseline, self._follow_scores) * _PASSES:
+                for pod in pods:
+                    if deadline.expired:
+                        return
+                    if self._baseline.get(pod) != self._node(pod) and seen.get((step, pod)) != len(
+                        self.edits
+                    ):
+                        step(pod)
+                        seen[step, pod] = len(self.edits)
 
     def _node(self, pod: int) -> int:
         return int(self._state.node_of[pod])
@@ -165,8 +166,8 @@ class _Relocation:
         if node is None or self._move({pod: node}):
             return
         here = self._node(pod)
-        for other in self._partners(pod, node):
-            indifferent = self._baseline.get(other) == here or not has_soft_constraints(self._cluster, other)
+        for other in self._partners(pod, self._pods[self._state.node_of[self._pods] == node]):
+            indifferent = self._baseline.get(other) == here or not self._soft[other]
             if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: here}):
                 return
 
@@ -175,22 +176,21 @@ class _Relocation:
         nodes, scores = self._scores(pod, None)
         if scores.max() > scores[nodes == here][0]:
             self._move({pod: int(nodes[scores.argmax()])})
-        if not has_soft_constraints(self._cluster, pod):
+        if not self._soft[pod]:
             return
         here = self._node(pod)
         nodes, scores = self._scores(pod, framework.static_mask(pod))
-        gains = scores - scores[nodes == here][0]
-        better = (k for k in np.argsort(-gains, kind="stable").tolist() if gains[k] > 0)
-        occupied = (k for k in better if self._partners(pod, int(nodes[k])))
-        for _, k in zip(range(_SWAP_NODES), occupied, strict=False):
-            there = int(nodes[k])
-            for other in self._partners(pod, there):
-                if self._loss(other, here) < gains[k] and self._move({pod: there, other: here}):
-                    return
+        gains = np.zeros(self._cluster.n_nodes, dtype=np.int64)
+        gains[nodes] = scores - scores[nodes == here][0]
+        others = self._pods[gains[self._state.node_of[self._pods]] > 0]
+        for other in self._partners(pod, others, gains):
+            there = self._node(other)
+            if self._loss(other, here) < gains[there] and self._move({pod: there, other: here}):
+                return
 
     def _loss(self, pod: int, node: int) -> int:
         """Return how much the pod's score for soft constraints drops if it moves to a node."""
-        if not has_soft_constraints(self._cluster, pod):
+        if not self._soft[pod]:
             return 0
         nodes, scores = self._scores(pod, framework_for(self._cluster, pod).static_mask(pod))
         return int(scores[nodes == self._node(pod)].sum() - scores[nodes == node].sum())
@@ -215,11 +215,17 @@ class _Relocation:
         held = {} if self._state.claims is None else self._state.claims.allocations
         return {key: held[key] for key in self.claims.get(pod, ()) if key in held}
 
-    def _partners(self, pod: int, node: int) -> Collection[int]:
-        pods = self._cluster.pods
-        found = {pods[i].cls: i for i in self._state.pods_on(node) if i in self._movable}
-        found.pop(pods[pod].cls, None)
-        return list(found.values())[:_SWAP_PARTNERS]
+    def _partners(self, pod: int, others: Ints, gains: Ints | None = None) -> list[int]:
+        """Return a few of the other pods with which resources allow a swap, by the gain of their node."""
+        cluster, state, here = self._cluster, self._state, self._node(pod)
+        free = np.maximum(cluster.allocatable - state.requested, 0)
+        others = others[self._class[others] != self._class[pod]]
+        for r, usage in enumerate(cluster.usage.T):
+            more = usage[others] - usage[pod]
+            others = others[(more <= free[r, here]) & (-more <= free[r, state.node_of[others]])]
+        if gains is not None:
+            others = others[np.lexsort((self._soft[others], -gains[state.node_of[others]]))]
+        return list(others[:_SWAP_PARTNERS].tolist())
 
     def _allowed(self, pod: int, origin: int) -> Bools:
         """Return the nodes that keep the domains on which tiers or other pods depend; the pod is unbound."""
