@@ -52,7 +52,7 @@ def solve(
     """
     from ..solver.api import solve_round
 
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search, one_round=True), cluster_from(instance)
     return _solution(cluster, solve_round(cluster.snapshot, options, progress, **hooks(progress)), topology)
 
 
@@ -114,7 +114,7 @@ def compare(
     from ..planners.comparison.compare import compare as compare_both
     from ..planners.comparison.upgrade import upgrade
 
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search, one_round=True), cluster_from(instance)
     if against is None:
         found = compare_both(
             cluster.snapshot, options, progress, without_evictions=without_evictions, **hooks(progress)

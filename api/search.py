@@ -19,6 +19,7 @@ class Search(TypedDict, total=False):
     """Keyword arguments of every operation that searches. `SolveOptions` has their meanings and defaults."""
 
     time_limit: float
+    work_limit: float | None
     workers: int
     seed: int
     prefer: str
@@ -32,6 +33,7 @@ _NUMBER: Final = ((Integral,), "a whole number")
 _TEXT: Final = ((str,), "text")
 TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "time_limit": ((Real,), "a number of seconds"),
+    "work_limit": ((Real, type(None)), "a number or None"),
     "workers": _NUMBER,
     "seed": _NUMBER,
     "prefer": _TEXT,
@@ -43,7 +45,7 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
 """Field of `SolveOptions` to the types that it takes, and what they are called."""
 
 
-def search_options(search: Mapping[str, Any]) -> SolveOptions:
+def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> SolveOptions:
     """Return the options of a search.
 
     Raises
@@ -59,6 +61,8 @@ def search_options(search: Mapping[str, Any]) -> SolveOptions:
         types, words = TYPES[name]
         if isinstance(value, bool) or not isinstance(value, types):
             raise KubestowError(f"{name}: must be {words}, not {value!r}")
+    if search.get("work_limit") is not None and not one_round:
+        raise KubestowError("work_limit: only solve, compare and studies support it; use time_limit")
     try:
         return SolveOptions(**search)
     except KubestowError as error:  # Name the keyword, not the command-line flag.

@@ -33,7 +33,7 @@ class Study:
     def __init__(self, instances: Iterable[Instance], **search: Unpack[Search]) -> None:
         listed("instances", instances)
         self.instances = tuple(instances)
-        self.options = search_options(search)
+        self.options = search_options(search, one_round=True)
 
     def __repr__(self) -> str:
         """Return a line: how many instances, and how they are solved."""

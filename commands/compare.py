@@ -17,6 +17,7 @@ from .inputs import (
     parse_kube_version,
     search_options,
     several_instances,
+    work_limit_option,
 )
 from .live import live_options
 from .printing import Printing, pod_names, printing
@@ -63,6 +64,7 @@ Examples:
 )
 @printing("wide", "name", "json", "yaml", names="the pods that differ", pods=True)
 @search_options
+@work_limit_option
 @live_options
 @input_options
 def compare(

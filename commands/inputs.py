@@ -195,6 +195,12 @@ effort_options = options(
         "--seed", type=int, metavar="N", default=0, show_default=True, help="Seed of the solver's search."
     ),
 )
+work_limit_option = click.option(
+    "--work-limit",
+    type=float,
+    metavar="UNITS",
+    help="Limit the search by deterministic work instead of time, for the same plan under any load.",
+)
 prefer_option = click.option(
     "--prefer",
     type=click.Choice(["none", "scores", "pack", "spread"]),
@@ -355,7 +361,8 @@ def search_of(choices: Mapping[str, Any]) -> SolveOptions:
     from ..solver.options import SolveOptions
 
     given = {
-        name: choices.get(name) for name in ("time_limit", "workers", "seed", "prefer", "engine", "dask")
+        name: choices.get(name)
+        for name in ("time_limit", "work_limit", "workers", "seed", "prefer", "engine", "dask")
     }
     given["limits"] = limits_of(choices) if "max_evictions" in choices else None
     search = SolveOptions(**{name: value for name, value in given.items() if value is not None})

@@ -9,7 +9,14 @@ import click
 from ..instances.dump import DUMP
 from .group import before_a_plan, leave_early
 from .help import Command
-from .inputs import clusters, input_options, search_keywords, search_options, several_instances
+from .inputs import (
+    clusters,
+    input_options,
+    search_keywords,
+    search_options,
+    several_instances,
+    work_limit_option,
+)
 from .live import live_options
 from .printing import Printing, pod_names, printing
 from .voice import observed, tell_solved
@@ -56,6 +63,7 @@ Examples:
 )
 @printing("wide", "name", "json", "yaml", names="the pods that are left out", pods=True)
 @search_options
+@work_limit_option
 @live_options
 @input_options
 def solve(

@@ -14,7 +14,16 @@ import click
 from ..instances.dump import DUMP
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command
-from .inputs import OPENB, clusters, complete_instance, input_options, search_of, search_options, stdin_once
+from .inputs import (
+    OPENB,
+    clusters,
+    complete_instance,
+    input_options,
+    search_of,
+    search_options,
+    stdin_once,
+    work_limit_option,
+)
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -52,6 +61,7 @@ Examples:
 @printing("wide", "csv", "json")
 @live_options
 @search_options
+@work_limit_option
 @input_options
 def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
     """Solve many instances with both schedulers, as one table.

@@ -102,7 +102,9 @@ def solved_suite(
     from ..solver.options import SolveOptions
     from ..studies.regress.rounds import judge_suite, solve_suite
 
-    options = SolveOptions(time_limit=suite.time_limit, seed=suite.seed, prefer=suite.prefer)
+    options = SolveOptions(
+        time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
+    )
     if suite.workers is not None:
         options = replace(options, workers=suite.workers)
     done, number = 0, sum(round_.snapshot is not None for round_ in rounds)

@@ -11,6 +11,7 @@ there is always one, and it is put in words and replayed first. A second Ctrl-C 
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -34,9 +35,10 @@ from .plans.outcome import SolvedRound
 from .plans.replay import replay
 from .record import progress_of
 from .warm import COLD, WarmStart
+from .work import metered, metering
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ..framework.index.cluster import Cluster
     from ..framework.state.state import State
@@ -198,7 +200,7 @@ class _Round:
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
-        with collected() as errors:
+        with collected() as errors, self._limited():
             found = self._polished(self._search(progress, known))
         best, value, bounds = found.best, found.valuation, found.bounds
         if not self._greedy.admissible and self._greedy_value.costs < value.costs:
@@ -210,11 +212,26 @@ class _Round:
             verified=True,
             admissible=best.admissible,
             interrupted=found.interrupted,
-            progress=found.points,
+            progress=found.points if self._options.work_limit is None else (),
         )
         solved = self._finished(best, value, bounds, "optimal", stats, self._start)
         notes = (*solved.plan.notes, *errors)
         return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
+
+    @contextmanager
+    def _limited(self) -> Iterator[None]:
+        """Let the block count work instead of time, if there is a work limit."""
+        options, start = self._options, self._start
+        if options.work_limit is None:
+            yield
+            return
+        self._options = replace(options, time_limit=options.work_limit, workers=1, engine="local", dask=None)
+        self._start = 0.0
+        try:
+            with metering():
+                yield
+        finally:
+            self._options, self._start = options, start
 
     def _polished(self, found: RoundResult) -> RoundResult:
         """Run the final passes. Ctrl-C waits for them, unless it comes twice."""
@@ -271,6 +288,8 @@ class _Round:
     def _search_limit(self) -> float:
         """Return the seconds from the start after which the best plan is put in words."""
         limit = self._options.time_limit
+        if metered():
+            return (1 - _POLISH_SHARE) * limit
         if monotonic() - self._start >= limit:
             return _INSTANT
         self._reserved = min(self._reserve(), _MOST_RESERVED * limit)

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ..models.progress import unwatched
+from .work import READING, charge, meter
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -19,8 +20,14 @@ _clocks: list[Callable[[], float]] = [time.monotonic]
 
 
 def monotonic() -> float:
-    """Return the current time in seconds; only differences are meaningful."""
-    return _clocks[-1]()
+    """Return the current time in seconds, or in work units; only differences are meaningful."""
+    charge(READING)
+    return peek()
+
+
+def peek() -> float:
+    """Return the same for display: under a work limit, looking at progress must not change the search."""
+    return _clocks[-1]() if (running := meter.get()) is None else running.units
 
 
 @contextmanager

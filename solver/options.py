@@ -39,6 +39,8 @@ class SolveOptions:
         every plan. None for all.
     dask : str or None
         Address of a Dask scheduler; None starts a cluster on this machine.
+    work_limit : float or None
+        Deterministic work units in place of `time_limit`. The search then uses one core of this machine.
     limits : EvictionLimits
         Limits on evictions, in place of the snapshot's own where there are any here.
     """
@@ -50,11 +52,14 @@ class SolveOptions:
     engine: str = "local"
     dask: str | None = None
     tiers: int | None = None
+    work_limit: float | None = None
     limits: EvictionLimits = field(default_factory=EvictionLimits)
 
     def __post_init__(self) -> None:
         if not self.time_limit > 0:
             raise KubestowError(f"--time-limit: {self.time_limit} is not a positive number of seconds")
+        if self.work_limit is not None and not self.work_limit > 0:
+            raise KubestowError(f"--work-limit: {self.work_limit} is not a positive number")
         if self.workers < 1:
             raise KubestowError(f"--workers: {self.workers} is not a positive number")
         if self.workers > MOST_WORKERS:

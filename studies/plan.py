@@ -62,6 +62,7 @@ class Run:
     seed: int | None
     time_limit: float
     threads: int
+    work_limit: float | None = None
 
     def __str__(self) -> str:
         """Return the run in a few words."""
@@ -118,6 +119,8 @@ def _run(
         "timeLimit": limit,
         "threads": study.threads,
     }
+    if study.work_limit is not None:
+        definition["workLimit"] = study.work_limit
     text = orjson.dumps(definition, option=orjson.OPT_SORT_KEYS)
     name = hashlib.sha256(text).hexdigest()[:_LENGTH]
-    return Run(name, instance, scheduler, conditions, seed, limit, study.threads)
+    return Run(name, instance, scheduler, conditions, seed, limit, study.threads, work_limit=study.work_limit)

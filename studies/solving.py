@@ -66,7 +66,11 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         plan = solve_greedy_round(snapshot, prefer, waited=waited).plan
     else:
         options = SolveOptions(
-            time_limit=run.time_limit, workers=run.threads, seed=run.seed or 0, prefer=prefer
+            time_limit=run.time_limit,
+            work_limit=run.work_limit,
+            workers=run.threads,
+            seed=run.seed or 0,
+            prefer=prefer,
         )
         plan = solve_round(snapshot, options, waited=waited).plan
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]

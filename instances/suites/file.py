@@ -78,6 +78,7 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
         known_file=known_file,
         instances=tuple(found),
         time_limit=top.given("timeLimit", _seconds, 60.0),
+        work_limit=top.given("workLimit", _seconds, None),
         workers=top.given("workers", _workers, None),
         seed=top.whole("seed", 0),
         prefer=top.given("prefer", _preference, "none"),

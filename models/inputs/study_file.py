@@ -225,6 +225,8 @@ class StudyFile(StudyPart):
     ----------
     time_limit : float
         Seconds for a run of a variant that says nothing of its own.
+    work_limit : float or None
+        Deterministic work units for each run, in place of any time limit.
     threads : int
         Threads of the solver in each run. They are part of what a run is: how many runs go on at a time is
         not, and is said on the command line.
@@ -239,6 +241,7 @@ class StudyFile(StudyPart):
     variants: tuple[Variant, ...] = Field(default=(Variant(name="default"),), min_length=1)
     seeds: Seeds = (0,)
     time_limit: float = Field(default=60.0, gt=0)
+    work_limit: float | None = Field(default=None, gt=0)
     threads: int = Field(default=1, ge=1, le=10_000)
 
     @model_validator(mode="before")

@@ -58,6 +58,8 @@ class Suite:
         In the order of the file.
     time_limit : float
         Seconds for each round.
+    work_limit : float or None
+        Deterministic work units for each round, in place of `time_limit`.
     workers : int or None
         Rounds that are solved at a time, each with one thread; None for all cores.
     seed : int
@@ -73,6 +75,7 @@ class Suite:
     workers: int | None = None
     seed: int = 0
     prefer: str = "none"
+    work_limit: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True)

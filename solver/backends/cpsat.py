@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Literal
 import numpy as np
 from ortools.sat.python import cp_model
 
+from .. import work
 from .interrupts import run_interruptibly
 
 if TYPE_CHECKING:
@@ -120,10 +121,17 @@ def solve(
     bounds: list[float] = []
     if early_bounds:
         solver.best_bound_callback = bounds.append
+    parameters = solver.parameters
+    if work.metered():
+        limit = parameters.max_time_in_seconds / work.CP_SAT
+        parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)
+        parameters.max_time_in_seconds, parameters.num_workers = math.inf, 1
     if threading.get_ident() == threading.main_thread().ident:
         status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
     else:
         status, interrupted = solver.solve(model, callback), False
+    if work.metered():
+        work.charge(spent(solver) + work.ENTRY * (len(model.proto.variables) + len(model.proto.constraints)))
     if interrupted and if_interrupted == "raise":
         raise KeyboardInterrupt
     found = status in (cp_model.OPTIMAL, cp_model.FEASIBLE)
@@ -139,6 +147,11 @@ def solve(
         interrupted=interrupted,
         invalid=status == cp_model.MODEL_INVALID,
     )
+
+
+def spent(solver: cp_model.CpSolver) -> float:
+    """Return the seconds, or work units, of the solver's last run."""
+    return work.CALL + work.CP_SAT * solver.deterministic_time if work.metered() else solver.wall_time
 
 
 def values(source: cp_model.CpSolver | Incumbent) -> Ints:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from ...encoders.linear import HIGHEST, LOWEST
+from .. import work
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -79,7 +80,7 @@ class LinearProgram:
         """Return the optimum, or None if there is none or it was not found in time."""
         from ortools.math_opt.python import mathopt
 
-        limit = mathopt.SolveParameters(time_limit=timedelta(seconds=min(max(seconds, 0.01), 1e9)))
+        limit = _limited(seconds, len(self.rows))
         for _ in range(2):
             try:
                 self._solver = self._solver or mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
@@ -87,6 +88,7 @@ class LinearProgram:
             except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails on a degenerate basis
                 self._solver = None
                 continue
+            _charge(result, len(self.rows), len(self.variables))
             if result.termination.reason != mathopt.TerminationReason.OPTIMAL:
                 break
             values = _dense(result.variable_values(), len(self.variables))
@@ -113,10 +115,12 @@ def solve_rows(
     from ortools.math_opt.python import mathopt
 
     kind = mathopt.SolverType.GLOP if simplex or len(rows.terms.column) <= LARGE else mathopt.SolverType.PDLP
-    limit = mathopt.SolveParameters(time_limit=timedelta(seconds=min(max(seconds, 0.01), 1e9)), threads=1)
+    limit = _limited(seconds, len(rows.floor))
     model, solutions = _model(rows, cost), []
     with suppress(Exception):  # as in `LinearProgram.optimize`
-        solutions = mathopt.solve(model, kind, params=limit, interrupter=interrupter).solutions
+        result = mathopt.solve(model, kind, params=limit, interrupter=interrupter)
+        _charge(result, len(rows.floor), len(rows.low))
+        solutions = result.solutions
     if not solutions:
         return LinearSolution()
     dual, primal = solutions[0].dual_solution, solutions[0].primal_solution
@@ -124,6 +128,22 @@ def solve_rows(
         None if dual is None else _dense(dual.dual_values, len(rows.floor)),
         None if primal is None else _dense(primal.variable_values, len(rows.low)),
     )
+
+
+def _limited(seconds: float, rows: int) -> mathopt.SolveParameters:
+    """Return a time limit, or under a work limit the iterations that the same number of units allow."""
+    from ortools.math_opt.python import mathopt
+
+    seconds = min(max(seconds, 0.01), 1e9)
+    if work.metered():
+        iterations = min(seconds / work.PIVOT / max(rows, 1), 2**30)
+        return mathopt.SolveParameters(iteration_limit=int(iterations), threads=1)
+    return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
+
+
+def _charge(result: mathopt.SolveResult, rows: int, variables: int) -> None:
+    iterations = result.solve_stats.simplex_iterations + result.solve_stats.first_order_iterations
+    work.charge(work.CALL + work.ENTRY * (rows + variables) + work.PIVOT * rows * iterations)
 
 
 def limits(bounds: Ints) -> Floats:

@@ -16,17 +16,18 @@ Source: Dantzig and Wolfe, Decomposition principle for linear programs.
 from __future__ import annotations
 
 import math
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ..colgen.master import TOLERANCE, MasterSolution, RestrictedMaster, generate_columns
+from ..work import thread_pool
 from .device_patterns import useful
 from .pricing import Column, Pricing
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from concurrent.futures import Executor
 
     from ..backends import cpsat
     from ..backends.sparse_rows import Ints
@@ -144,7 +145,7 @@ class Columns:
             return not self._stopped
 
         master.box(self._center, radius)
-        with ThreadPoolExecutor(self._workers) as pool:
+        with thread_pool(self._workers) as pool:
             generate_columns(master, price, until, rounds)
             if final is not None:
                 return final
@@ -160,7 +161,7 @@ class Columns:
         def take_apart(t: int) -> list[Column]:
             return list(self._apart(t, relaxed.pods[t], gains, until))
 
-        with ThreadPoolExecutor(self._workers) as pool:
+        with thread_pool(self._workers) as pool:
             for t, mine in enumerate(pool.map(take_apart, range(len(self.nodes)))):
                 for column in mine:
                     self._learn(t, column)
@@ -209,7 +210,7 @@ class Columns:
         gains: Ints = np.maximum(self._weights * SCALE - np.ceil(duals * SCALE).astype(np.int64), 0)
         return gains
 
-    def _prove(self, pool: ThreadPoolExecutor, until: Deadline) -> None:
+    def _prove(self, pool: Executor, until: Deadline) -> None:
         """Bound the round by the best columns of all patterns, at the best duals known."""
         scaled, columns = self._price(self._exact, self._center, pool, until, 0.0)
         for t, mine in enumerate(columns):
@@ -225,7 +226,7 @@ class Columns:
         self.bound = bound if self.bound is None else min(bound, self.bound)
 
     def _price(
-        self, models: Sequence[Pricing], duals: Floats, pool: ThreadPoolExecutor, until: Deadline, gap: float
+        self, models: Sequence[Pricing], duals: Floats, pool: Executor, until: Deadline, gap: float
     ) -> tuple[int | None, list[list[Column]]]:
         """Find columns at some duals, and the bound that they prove, times `SCALE`; None out of time."""
         gains, prices = self._gains(duals), np.ceil(duals * SCALE).astype(np.int64)

@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
 from ..bounds.pool_relaxation import PoolRelaxation
-from ..deadline import Deadline, OutOfTime, monotonic
+from ..deadline import Deadline, OutOfTime, monotonic, peek
 from ..failures import contained, report
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
@@ -230,7 +230,7 @@ class _Parts:
 
     def _report(self, progress: Progress) -> None:
         if self._progress is not None:
-            self._progress(replace(progress, seconds=monotonic() - self._start))
+            self._progress(replace(progress, seconds=peek() - self._start))
 
     def _together(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
         best = unite([result.best for result in results])

@@ -11,7 +11,7 @@ checked against all rows that it touches. From time to time the patterns of past
 from __future__ import annotations
 
 import threading
-from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -22,6 +22,7 @@ from ..backends import cpsat
 from ..backends.sparse_rows import Sparse, entries, extremes
 from ..model.round_model import Completion
 from ..patterns.recombination import RecombinationAttempt
+from ..work import thread_pool
 from .neighbourhoods import Neighbourhoods
 from .params import DEFAULT
 
@@ -159,7 +160,7 @@ class LargeNeighbourhoodSearch:
         workers = self._options.workers
         running: dict[Future[StepResult], _Step | RecombinationAttempt] = {}
         self._stopped.clear()
-        pool = ThreadPoolExecutor(workers)
+        pool = thread_pool(workers)
         try:
             while not until.expired:
                 while len(running) < workers:
@@ -267,7 +268,7 @@ class LargeNeighbourhoodSearch:
                 else:
                     gain = better < 0
                     self._follow(variables, (found - step.base)[changed])
-        self._neighbourhoods.learn(step.operator, step.solver.wall_time, gain=gain, proven=result.proven)
+        self._neighbourhoods.learn(step.operator, cpsat.spent(step.solver), gain=gain, proven=result.proven)
         return gain
 
     def _take_all(self, found: Ints | None) -> bool:

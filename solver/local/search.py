@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ..work import MOVE, charge
 from .construction import repair
 from .items import OUT, TIER_BITS
 from .moves import Chains, by_size
@@ -79,6 +80,7 @@ class Descent:
                 for _ in range(_BATCH):
                     self._step(seeds[int(self._random() ** 2 * len(seeds))], shift)
                 self.moves += _BATCH
+                charge(_BATCH * MOVE)
                 idle = 0 if layout.cost >> shift < before else idle + _BATCH
 
     def place_all(self, waiting: list[Item], patience: int, deadline: Deadline) -> None:

@@ -19,7 +19,6 @@ Dantzig-Wolfe decomposition for linear mixed-integer programming.
 from __future__ import annotations
 
 import math
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -33,10 +32,13 @@ from ..colgen.master import TOLERANCE, MasterSolution, RestrictedMaster, generat
 from ..colgen.pricing import Pricer
 from ..deadline import Deadline, monotonic
 from ..model.submodel import Submodels
+from ..work import thread_pool
 from .integer_master import Effects, IntegerMaster
 from .params import DEFAULT
 
 if TYPE_CHECKING:
+    from concurrent.futures import Executor
+
     from ortools.sat.python import cp_model
 
     from ..backends import cpsat
@@ -152,7 +154,7 @@ class ColumnGeneration:
             smooth = params.smoothing if improving else 0.0
             return improving or not exact
 
-        with ThreadPoolExecutor(workers) as pool:
+        with thread_pool(workers) as pool:
             generate_columns(master, price, until)
 
     def best(self, values: Ints, solver: cp_model.CpSolver) -> Ints | None:
@@ -167,7 +169,7 @@ class ColumnGeneration:
         return IntegerMaster(self._links, self._blocks, patterns, self._cost).best(values, solver)
 
     def _price(
-        self, duals: Floats, pool: ThreadPoolExecutor, workers: int, until: Deadline, gap: float
+        self, duals: Floats, pool: Executor, workers: int, until: Deadline, gap: float
     ) -> list[list[Ints]]:
         """Find patterns that help at some duals, and the bound that this proves."""
         y, sides = usable(self._links, duals)

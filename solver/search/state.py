@@ -14,7 +14,7 @@ from ...models.tiers import PREFERENCES
 from ..backends.cpsat import new_solver
 from ..bounds.pool_relaxation import PoolRelaxation
 from ..bounds.trivial import trivial_bound
-from ..deadline import Deadline, monotonic
+from ..deadline import Deadline, monotonic, peek
 from ..departures.search import Departing
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, RoundModel
@@ -352,7 +352,7 @@ class SearchState:
         """Report the progress of a tier to the caller."""
         if self.progress is not None:
             sense = next(t.sense for t in self.incumbent.valuation.tiers if t.name == tier)
-            self.progress(Progress(tier, sense, incumbent, bound, monotonic() - self.start))
+            self.progress(Progress(tier, sense, incumbent, bound, peek() - self.start))
 
     def report_known(self, tier: str) -> None:
         """Report the best plan's value of a tier, and its bound, to the caller."""

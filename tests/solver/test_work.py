@@ -1,0 +1,27 @@
+"""With a work limit, the plan does not depend on time."""
+
+from itertools import count
+
+import pytest
+
+import kubestow as ks
+from kubestow.solver.api import SolveOptions, solve
+from kubestow.solver.deadline import use_clock
+
+
+def test_an_unfinished_search_gives_the_same_plan_at_any_speed():
+    snapshot = ks.generate("production", 28, nodes=53, situation="zone-loss").snapshot
+    first = solve(snapshot, SolveOptions(work_limit=1))
+    hours = count(step=3600)
+    with use_clock(lambda: next(hours)):
+        second = solve(
+            snapshot, SolveOptions(work_limit=1, time_limit=0.001, workers=7), lambda progress: None
+        )
+    assert first.status == "FEASIBLE"
+    assert first.vector() < ks.greedy(snapshot).plan.vector()
+    assert (first.steps, first.tiers) == (second.steps, second.tiers)
+
+
+def test_a_planner_refuses_a_work_limit():
+    with pytest.raises(ks.KubestowError, match="work_limit: only solve"):
+        ks.fit("zone-spread-dead-end", "shop/gateway", work_limit=1)
