@@ -159,6 +159,8 @@ _MOST_RESERVED: Final = 0.5
 # The most of the time limit that is reserved for the final passes, and the seconds that they always get.
 _POLISH_SHARE: Final = 0.1
 _LEAST_POLISH: Final = 0.1
+# Seconds that they may take beyond the time of the greedy baseline.
+_QUICK_POLISH: Final = 2.0
 
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
@@ -240,6 +242,8 @@ class _Round:
         options = self._options
         left = self._start + options.time_limit - self._reserved - monotonic()
         seconds = max(_LEAST_POLISH, min(left, 2 * _POLISH_SHARE * options.time_limit))
+        if not metered():  # a round that was proven early should not wait long for this
+            seconds = min(seconds, _QUICK_POLISH + self._spent.clock)
         deadline = Deadline.after(0 if found.interrupted or options.tiers is not None else seconds)
         try:
             found, interrupted = run_to_the_end(

@@ -46,7 +46,6 @@ _SOFT_PLUGINS: Final = (
     names.POD_TOPOLOGY_SPREAD,
     names.INTER_POD_AFFINITY,
 )
-_PASSES: Final = 2
 _SWAP_PARTNERS: Final = 4
 # The rest of the time is for the replay.
 _SEARCH_SHARE: Final = 0.6
@@ -126,8 +125,8 @@ class _Relocation:
         self._rename()
         seen: dict[object, int] = {}  # the number of edits when a step last looked at a pod
         soft, plain = (self._pods[self._soft[self._pods] == flag].tolist() for flag in (True, False))
-        for pods in (soft, plain, soft):
-            for step in (self._follow_baseline, self._follow_scores) * _PASSES:
+        for pods in (soft, soft, plain, soft):
+            for step in (self._follow_baseline, self._follow_scores):
                 for pod in pods:
                     if deadline.expired:
                         return

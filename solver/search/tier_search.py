@@ -209,7 +209,7 @@ class Search:
         state.sum_bounds.prepare()
         moment = params.last_sums(self.options.time_limit)
         end = Deadline.after(max(moment, state.seconds_left) if in_time else moment)
-        if state.large and self.problem.fits_in_64_bits and not state.interrupted:
+        if self._local.started and not state.interrupted:
             bound_open_tiers(state.pools, state.incumbent, end)
         state.sum_bounds.of_open(state.incumbent, end, params.sums_limit)
         state.interrupted |= state.sum_bounds.interrupted
