@@ -87,6 +87,7 @@ nav:
       - report.md
       - exporter.md
       - simulate.md
+      - schedulers.md
       - studies.md
       - generators.md
       - regress.md

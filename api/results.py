@@ -151,6 +151,12 @@ class Compared(Result):
         return Solution(noted(self.comparison.greedy, self.notes))
 
     @property
+    def given(self) -> Solution | None:
+        """The plan of `placements`, or today's placement with `reschedule`."""
+        plan = self.comparison.given
+        return None if plan is None else Solution(noted(plan, self.notes))
+
+    @property
     def first_difference(self) -> str | None:
         """The most important tier in which they differ; None where greedy is optimal."""
         return self.comparison.first_difference

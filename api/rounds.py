@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from ..models.errors import KubestowError
+from ..models.eviction_limits import PodSelector
+from ..models.moves import MoveOptions
 from ..solver.failures import collected
 from .arguments import text, whole
 from .builders.pods import PodBuilder
 from .checks import stored
-from .clusters import Instance, cluster_from, release
+from .clusters import Cluster, Instance, cluster_from, release
 from .notes import noted, noted_dict
 from .observer import hooks, observer
 from .results import Answer, Compared, Fitted, Solution, Traced, Upgraded
@@ -19,10 +22,12 @@ from .search import Search, search_options
 
 if TYPE_CHECKING:
     from ..models.eviction_limits import EvictionLimits
+    from ..models.inputs.placements import Placements
+    from ..models.kubernetes.pod import Pod
+    from ..models.plan import Plan
     from ..models.snapshot import Snapshot
     from ..solver.options import ProgressCallback
     from ..solver.plans.outcome import SolvedRound
-    from .clusters import Cluster
 
 
 def solve(
@@ -93,6 +98,9 @@ def compare(
     instance: Instance,
     *,
     against: None = None,
+    placements: str | Path | Mapping[str, str | None] | Cluster | Solution | None = None,
+    reschedule: bool | str | Callable[[Pod], bool] = False,
+    moves: MoveOptions | None = None,
     without_evictions: bool = False,
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
@@ -105,19 +113,51 @@ def compare(
     instance: Instance,
     *,
     against: str | None = None,
+    placements: str | Path | Mapping[str, str | None] | Cluster | Solution | None = None,
+    reschedule: bool | str | Callable[[Pod], bool] = False,
+    moves: MoveOptions | None = None,
     without_evictions: bool = False,
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Compared | Upgraded:
-    """Compare both schedulers, or kube-scheduler with its release `against`; `search` as in `solve`."""
+    """Compare both schedulers, or kube-scheduler with its release `against`; `search` as in `solve`.
+
+    Parameters
+    ----------
+    placements : str, Path, mapping, Cluster or Solution, optional
+        Another scheduler's result: a file, the node of each pod, the cluster at a later time, or a plan.
+    reschedule : bool, str or callable
+        Treat the movable running pods as pending. `[NAMESPACE:]SELECTOR` or a predicate selects some.
+    moves : MoveOptions, optional
+        Which pods `reschedule` regards as movable.
+    """
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.comparison.compare import compare as compare_both
+    from ..planners.comparison.hindsight import hindsight
     from ..planners.comparison.upgrade import upgrade
 
     options, cluster = search_options(search, one_round=True), cluster_from(instance)
+    if sum((against is not None, placements is not None, bool(reschedule))) > 1:
+        raise KubestowError("against, placements and reschedule cannot be combined; choose one")
+    if reschedule:
+        found = hindsight(
+            cluster.snapshot,
+            _selection(reschedule),
+            moves or MoveOptions(),
+            options,
+            progress,
+            **hooks(progress),
+        )
+        return Compared(noted(found, cluster.notes))
     if against is None:
+        given = None if placements is None else _given(cluster.snapshot, placements)
         found = compare_both(
-            cluster.snapshot, options, progress, without_evictions=without_evictions, **hooks(progress)
+            cluster.snapshot,
+            options,
+            progress,
+            without_evictions=without_evictions,
+            given=given,
+            **hooks(progress),
         )
         plans = {
             key: with_preconditions(getattr(found, key), cluster.snapshot) for key in ("optimal", "greedy")
@@ -130,6 +170,32 @@ def compare(
         raise KubestowError(f"against: must differ from the cluster's release, {version}")
     changes = upgrade(_limited(cluster, search.get("limits")), version, observer(progress).watch)
     return Upgraded(noted(changes, cluster.notes))
+
+
+def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:
+    if callable(reschedule):
+        return reschedule
+    try:
+        selector = PodSelector.parse(reschedule) if isinstance(reschedule, str) else PodSelector("")
+    except ValueError as error:
+        raise KubestowError(f"reschedule: {error}") from None
+    return lambda pod: selector.matches(pod.namespace, pod.metadata.labels)
+
+
+def _given(snapshot: Snapshot, placements: object) -> Placements | Plan:
+    from ..instances.parsing.files import read_files
+    from ..instances.placements import named_placements, observed_placements, parse_placements
+
+    match placements:
+        case Solution():
+            return placements.plan
+        case Cluster():
+            return observed_placements(snapshot, placements.snapshot)
+        case Mapping():
+            return named_placements(snapshot, "placements", placements.items())
+        case str() | Path():
+            return parse_placements(snapshot, str(placements), read_files([placements]))
+    raise KubestowError("placements: must be a path, a mapping of pods to nodes, a Cluster or a Solution")
 
 
 def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Traced:

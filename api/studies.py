@@ -12,11 +12,12 @@ from .results import Studied, StudiedFolder
 from .search import Search, search_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
     from pathlib import Path
 
     from ..models.results.study import StudiedInstance
     from ..solver.options import SolveOptions
+    from ..studies.external import ExternalScheduler, SchedulerFunction
     from .clusters import Instance
 
 
@@ -26,14 +27,28 @@ class Study:
     Parameters
     ----------
     instances : iterable of Cluster, Snapshot, str or Path
+    scheduler : str, sequence of str or callable, optional
+        A third scheduler to score: a command, or a function from a Snapshot to the node of each pod.
+    scheduler_timeout : float
+        Its seconds for each instance.
     **search
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
 
-    def __init__(self, instances: Iterable[Instance], **search: Unpack[Search]) -> None:
+    def __init__(
+        self,
+        instances: Iterable[Instance],
+        *,
+        scheduler: str | Sequence[str] | SchedulerFunction | None = None,
+        scheduler_timeout: float = 60.0,
+        **search: Unpack[Search],
+    ) -> None:
+        from ..studies.external import ExternalScheduler
+
         listed("instances", instances)
         self.instances = tuple(instances)
         self.options = search_options(search, one_round=True)
+        self.scheduler = None if scheduler is None else ExternalScheduler.of(scheduler, scheduler_timeout)
 
     def __repr__(self) -> str:
         """Return a line: how many instances, and how they are solved."""
@@ -61,7 +76,7 @@ class Study:
                 rows.append(cluster_from(instance))
             except KubestowError as error:
                 rows.append(StudiedInstance.failed(str(instance), str(error)))
-        return run_study(rows, self.options, watch)
+        return run_study(rows, self.options, watch, scheduler=self.scheduler)
 
     @staticmethod
     def load(folder: str | Path) -> StudiedFolder:
@@ -82,6 +97,7 @@ def run_study(
     options: SolveOptions,
     watch: Callable[[StudiedInstance], None],
     interrupted: Callable[[], bool] = lambda: False,
+    scheduler: ExternalScheduler | None = None,
 ) -> Studied:
     """Solve the loaded clusters; rows of instances that failed to load are kept in place."""
     from ..studies.batch import study
@@ -89,6 +105,10 @@ def run_study(
     clusters = [row for row in rows if isinstance(row, Cluster)]
     notes = [f"{row.name}: {note.removeprefix(f'{row.name}: ')}" for row in clusters for note in row.notes]
     found = study(
-        [row.snapshot if isinstance(row, Cluster) else row for row in rows], options, watch, interrupted
+        [row.snapshot if isinstance(row, Cluster) else row for row in rows],
+        options,
+        watch,
+        interrupted,
+        scheduler,
     )
     return Studied(noted(found, notes))

@@ -15,11 +15,13 @@ from .inputs import (
     input_options,
     operation,
     parse_kube_version,
+    refuse_twice,
     search_options,
     several_instances,
     work_limit_option,
 )
 from .live import live_options
+from .moving import move_options, moves_of
 from .printing import Printing, pod_names, printing
 from .voice import tell_solved
 
@@ -39,6 +41,7 @@ Examples:
   kubestow compare cluster.yaml -o json
   kubestow compare cluster.yaml --fail-on-regression before.json
   kubestow compare cluster.yaml --kube-version 1.34 --against 1.36
+  kubestow compare cluster.yaml --reschedule
   kubestow compare --live -o json
   {DUMP} | kubestow compare -
 """,
@@ -62,6 +65,17 @@ Examples:
     shell_complete=complete_kube_version,
     help="Another release than --kube-version: what the upgrade changes for the greedy scheduler.",
 )
+@click.option(
+    "--placements",
+    metavar="FILE",
+    help="Score another scheduler: a later dump, Binding objects, or CSV with the header pod,node.",
+)
+@click.option(
+    "--reschedule",
+    is_flag=True,
+    help="Treat movable running pods (those of -n and -l) as pending, and score today's placement.",
+)
+@move_options
 @printing("wide", "name", "json", "yaml", names="the pods that differ", pods=True)
 @search_options
 @work_limit_option
@@ -72,6 +86,8 @@ def compare(
     fail_on_regression: str | None,
     without_evictions: bool,
     against: KubeVersion | None,
+    placements: str | None,
+    reschedule: bool,
     printing: Printing,
     **choices: Any,
 ) -> None:
@@ -82,11 +98,20 @@ def compare(
     evicted under the other release.
     """
     from ..api import rounds
+    from ..models.moves import MoveOptions
     from ..planners.comparison.compare import regressions
     from ..reports.comparison import differing
     from ..reports.document import read_comparison
     from ..reports.upgrade import changed
 
+    refuse_twice([*instances, placements or ""])
+    if sum((against is not None, placements is not None, reschedule)) > 1:
+        raise click.UsageError("--against, --placements and --reschedule cannot be combined; choose one")
+    if reschedule and without_evictions:
+        raise click.UsageError("--reschedule evicts no pod; remove --without-evictions")
+    moves = moves_of(choices)
+    if moves != MoveOptions() and not reschedule:
+        raise click.UsageError("options that select movable pods require --reschedule")
     if against is not None and without_evictions:
         raise click.UsageError("--against and --without-evictions do not go together")
     if against is not None and fail_on_regression:
@@ -106,8 +131,16 @@ def compare(
         if earlier is not None and _base(earlier.optimal.instance) != _base(cluster.name):
             compared = f"{fail_on_regression} compares {earlier.optimal.instance}, not {cluster.name}"
             raise click.UsageError(f"--fail-on-regression: {compared}")
-        result = rounds.compare(cluster, without_evictions=without_evictions, **search)
-    comparison, view = result.comparison, printing.view_of(cluster.snapshot)
+        view = printing.view_of(cluster.snapshot)
+        result = rounds.compare(
+            cluster,
+            without_evictions=without_evictions,
+            placements=placements,
+            reschedule=reschedule and (lambda pod: view.shows(pod.key)),
+            moves=moves,
+            **search,
+        )
+    comparison = result.comparison
     tell_solved(comparison.optimal)
     printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing(comparison))), view)
     spared = comparison.without_evictions

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from .external import scheduler_of, scheduler_options
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command, CommandGroup
 from .inputs import complete_instance, effort_options, kube_version_option, search_of
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 _suite_argument = click.argument("suite", shell_complete=complete_suite)
 _judging_options = options(
+    scheduler_options,
     click.option(
         "--only",
         metavar="INSTANCE",
@@ -81,6 +83,7 @@ Examples:
 @click.argument("instances", nargs=-1, required=True, metavar="INSTANCE...", shell_complete=complete_instance)
 @printing("wide", "json", "yaml")
 @effort_options
+@scheduler_options
 @click.option("--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the input uses.")
 @kube_version_option
 def init(
@@ -111,7 +114,7 @@ def init(
     unread = next((each.error for each in rounds if each.error), None)
     if unread is not None:
         raise KubestowError(unread)
-    solved = solved_suite(suite, made, rounds, {}, whole=True)
+    solved = solved_suite(suite, made, rounds, {}, whole=True, scheduler=scheduler_of(choices))
     _print(solved.regression, printing)
     if unsolved := solved.unsolved:
         leave(INCOMPLETE, f"{unsolved} could not be solved; no suite was made")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..instances.dump import DUMP
+from .external import scheduler_of, scheduler_options
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command
 from .inputs import (
@@ -58,6 +59,7 @@ Examples:
     shell_complete=complete_instance,
 )
 @into_options
+@scheduler_options
 @printing("wide", "csv", "json")
 @live_options
 @search_options
@@ -93,7 +95,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
 
     with _interrupts_noted() as interrupted:
         loaded = _loaded(instances, choices, interrupted)
-        result = run_study(loaded, options, tell, interrupted).study
+        result = run_study(loaded, options, tell, interrupted, scheduler_of(choices)).study
         _write(result, printing)
     if result.interrupted:
         leave(INTERRUPTED, "interrupted; these are the instances that were done")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from .external import scheduler_of
 from .voice import news, progress_told
 
 if TYPE_CHECKING:
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
     from ..models.results.regress import Regression, TimedInstance, Timing
     from ..models.results.study import StudiedInstance
+    from ..studies.external import ExternalScheduler
     from ..studies.regress.rounds import SolvedSuite
     from ..studies.regress.timing import Installed
 
@@ -67,7 +69,9 @@ def judged_suite(argument: str, choices: Mapping[str, Any]) -> JudgedSuite:
     if only:
         suite = replace(suite, instances=tuple(each for each in suite.instances if each.name in only))
     other = None if against is None else other_kubestow(against)
-    judged = solved_suite(argument, suite, load_rounds(suite), known, whole=not only)
+    judged = solved_suite(
+        argument, suite, load_rounds(suite), known, whole=not only, scheduler=scheduler_of(choices)
+    )
     if other is None or judged.regression.interrupted:
         return judged
     more: dict[str, Any]
@@ -93,6 +97,7 @@ def solved_suite(
     known: Mapping[str, KnownInstance],
     *,
     whole: bool,
+    scheduler: ExternalScheduler | None = None,
 ) -> JudgedSuite:
     """Solve a suite and judge it; each round is told when it is done."""
     from dataclasses import replace
@@ -114,7 +119,7 @@ def solved_suite(
         done += 1
         news(f"{done} of {number}: {row.error or f'{row.instance}: {row.status}, {row.seconds} s'}")
 
-    solved = solve_suite(rounds, options, tell)
+    solved = solve_suite(rounds, options, tell, scheduler)
     judgements = judge_suite(solved, known, __version__, whole=whole)
     result = Regression(suite=name, version=__version__, instances=judgements, interrupted=solved.interrupted)
     return JudgedSuite(suite, known, solved, result)

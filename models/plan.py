@@ -170,7 +170,7 @@ class Plan(DocumentModel):
     """
 
     instance: str
-    scheduler: Literal["optimal", "greedy"]
+    scheduler: Literal["optimal", "greedy", "given"]
     status: Literal["OPTIMAL", "FEASIBLE"]
     tiers: tuple[Tier, ...]
     steps: tuple[Step, ...] = ()
@@ -252,10 +252,25 @@ class WithoutEvictions(PlanModel):
     pods: tuple[ReliantPod, ...]
 
 
+class Hindsight(PlanModel):
+    """What `compare --reschedule` found.
+
+    `rescheduled` are the running pods treated as pending. The best plan places the `admitted` pods, which are
+    pending today, and leaves out the `displaced`, which run today. Today's running pods use `nodes_used`
+    nodes and fit on `nodes_sufficient`; DaemonSet, mirror and terminating pods do not count.
+    """
+
+    rescheduled: tuple[str, ...]
+    admitted: tuple[str, ...]
+    displaced: tuple[str, ...]
+    nodes_used: int
+    nodes_sufficient: int
+
+
 class Comparison(DocumentModel):
     """The document of `kubestow compare`.
 
-    `without_evictions` is left out of the document where it was not asked for.
+    `without_evictions`, `given` (an external or today's placement) and `hindsight` appear only on request.
     """
 
     optimal: Plan
@@ -264,8 +279,10 @@ class Comparison(DocumentModel):
     first_difference: str | None
     pods: tuple[ComparedPod, ...]
     without_evictions: WithoutEvictions | None = None
+    given: Plan | None = None
+    hindsight: Hindsight | None = None
 
-    omitted_if_empty = ("without_evictions",)
+    omitted_if_empty = ("without_evictions", "given", "hindsight")
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]

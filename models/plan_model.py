@@ -43,6 +43,17 @@ class PlanModel(BaseModel):
     model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True, extra="ignore")
 
 
+class SparseModel(PlanModel):
+    """Part of a document with fields that are written only if they are set."""
+
+    omitted_if_none: ClassVar[tuple[str, ...]] = ()
+
+    @model_serializer(mode="wrap")
+    def _omit_none(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        unset = {to_camel(name) for name in self.omitted_if_none if getattr(self, name) is None}
+        return {key: value for key, value in write(self).items() if to_camel(key) not in unset}
+
+
 class DocumentModel(PlanModel):
     """A whole document. One that was stored without a version is version 1."""
 

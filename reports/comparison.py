@@ -5,6 +5,7 @@ from rich.text import Text
 
 from ..models import tiers as names
 from ..models.plan import ComparedPod, ComparedTier, Comparison
+from .given import given_findings, given_label, settled_advice
 from .layout import section
 from .plan import limited, summary, verdict
 from .section import Kind
@@ -19,11 +20,14 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         Text(optimal.instance, style="bold"),
         Text(f"  optimal: {summary(optimal)} ({verdict(optimal)})"),
         Text(f"  greedy:  {summary(greedy)}"),
+        *([Text(f"  {given_label(comparison)}:   {summary(comparison.given)}")] if comparison.given else []),
         *([Text(f"  without evictions: {summary(spared.plan)} ({verdict(spared.plan)})")] if spared else []),
         *([Text(f"  limits of both: {limited(optimal.limits)}")] if optimal.limits is not None else []),
         *view.remark,
         Text(""),
+        *(Text(line, style="bold") for line in given_findings(comparison)),
         Text(why_it_matters(comparison), style="bold" if comparison.first_difference else "bold green"),
+        *map(Text, settled_advice(comparison)),
     ]
     if not greedy.stats.admissible:
         parts.append(
@@ -82,13 +86,14 @@ def _other(tier: ComparedTier) -> str:
 
 
 def _tiers(comparison: Comparison) -> list[RenderableType]:
+    given = {tier.name: tier.value for tier in comparison.given.tiers} if comparison.given else {}
     rows = [
-        _tier_row(tier, tier.name == comparison.first_difference)
+        _tier_row(tier, tier.name == comparison.first_difference, given.get(tier.name))
         for tier in comparison.tiers
-        if not (tier.sense == "min" and tier.optimal == tier.greedy == 0)
+        if not (tier.sense == "min" and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
     ]
-    columns = ("tier", "optimal", "bound", "greedy", "")
-    return section("Tiers, most important first", columns, rows, (1, 2, 3), "tiers")
+    columns = ("tier", "optimal", "bound", "greedy", *([given_label(comparison)] if given else []), "")
+    return section("Tiers, most important first", columns, rows, range(1, len(columns) - 1), "tiers")
 
 
 def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
@@ -110,7 +115,7 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
     )
 
 
-def _tier_row(tier: ComparedTier, first: bool) -> tuple[RenderableType, ...]:
+def _tier_row(tier: ComparedTier, first: bool, given: int | None) -> tuple[RenderableType, ...]:
     style = "bold" if first else ""
     bound = "" if tier.bound is None else str(tier.bound)
     return (
@@ -118,6 +123,7 @@ def _tier_row(tier: ComparedTier, first: bool) -> tuple[RenderableType, ...]:
         Text(str(tier.optimal), style=style),
         Text(bound if tier.proven else f"{bound} (open)", style="" if tier.proven else "yellow"),
         Text(str(tier.greedy), style=style),
+        *([] if given is None else [Text(str(given), style=style)]),
         Text("<- first difference" if first else "", style="bold yellow"),
     )
 

@@ -29,6 +29,7 @@ class _Kind(NamedTuple):
 GAUGES: Final[Mapping[str, _Kind]] = {
     "kubestow_pods_pending": _Kind("Pods that wait in the active queue"),
     "kubestow_pods_placed": _Kind("Pending pods that the round places", "scheduler"),
+    "kubestow_pods_admitted_by_moves": _Kind("Further pending pods that moving running pods would admit"),
     "kubestow_evictions": _Kind("Pods that the round evicts", "scheduler"),
     "kubestow_budget_violations": _Kind("Evicted pods that violate a disruption budget", "scheduler"),
     "kubestow_needless_evictions": _Kind("Evictions of the greedy round beyond those of the best one"),
@@ -94,6 +95,7 @@ class Metrics(Collector):
         self._values = {
             "kubestow_pods_pending": measures.pending,
             "kubestow_pods_placed": {name: s.placed for name, s in schedulers.items()},
+            "kubestow_pods_admitted_by_moves": measures.admitted_by_moves,
             "kubestow_evictions": {name: s.evictions for name, s in schedulers.items()},
             "kubestow_budget_violations": {name: s.violations for name, s in schedulers.items()},
             "kubestow_needless_evictions": max(0, greedy.evictions - optimal.evictions),

@@ -34,7 +34,23 @@ def study_report(study: Study, *, wide: bool = False) -> RenderableType:
     )
     numbers = [k for k, column in enumerate(columns) if column not in _WORDS]
     table = section("Instances", columns, rows, numbers, "instances")
-    return Group(Text(conclusion(study), style="bold"), *table)
+    return Group(Text(conclusion(study), style="bold"), *table, *_given(study))
+
+
+def _given(study: Study) -> list[RenderableType]:
+    """Return a row for each instance that an external scheduler has solved."""
+    rows = []
+    for item in study.instances:
+        if item.given_admissible is not None:
+            tier = next((t for t in item.tiers if t.given != t.optimal), None)
+            cells = (
+                ("no tier", "", "", "")
+                if tier is None
+                else (tier.name, tier.optimal, tier.greedy, tier.given)
+            )
+            rows.append((item.instance, *map(str, cells), "" if item.given_admissible else "not admissible"))
+    columns = ("instance", "differs in", "optimal", "greedy", "given", "")
+    return section("The given scheduler", columns, rows, (2, 3, 4), "instances")
 
 
 def conclusion(study: Study) -> str:
@@ -57,13 +73,15 @@ def study_csv(study: Study) -> str:
     """
     file = io.StringIO()
     writer = csv.writer(file, lineterminator="\n")
-    writer.writerow(CSV_COLUMNS)
+    external = any(item.given_admissible is not None for item in study.instances)
+    columns = (*CSV_COLUMNS, *(("given", "givenAdmissible") if external else ()))
+    writer.writerow(columns)
     for item in study.instances:
         whole = item.model_dump(by_alias=True)
         tiers = [{**tier.model_dump(by_alias=True), "tier": tier.name} for tier in item.tiers]
         for tier in tiers or [{}]:
             cells = {**whole, **tier}
-            writer.writerow(cell(cells.get(column)) for column in CSV_COLUMNS)
+            writer.writerow(cell(cells.get(column)) for column in columns)
     return file.getvalue()
 
 

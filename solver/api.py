@@ -187,8 +187,7 @@ class _Round:
         self._interrupted = False
         self._reserved = 0.0
         self._finishing: float | None = None
-        if options.limits:
-            snapshot = replace(snapshot, limits=options.limits)
+        snapshot = options.applied_to(snapshot)
         self._cluster = build_cluster(snapshot, watch, like=like if after is None else after.cluster)
         require_supported(self._cluster)
         self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, watch)

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.tiers import PREFERENCES
+
+if TYPE_CHECKING:
+    from ..models.snapshot import Snapshot
 
 #: Values of ``--engine``.
 ENGINES = ("local", "dask")
@@ -54,6 +58,10 @@ class SolveOptions:
     tiers: int | None = None
     work_limit: float | None = None
     limits: EvictionLimits = field(default_factory=EvictionLimits)
+
+    def applied_to(self, snapshot: Snapshot) -> Snapshot:
+        """Return the snapshot with the options that define the round, not its search."""
+        return replace(snapshot, limits=self.limits) if self.limits else snapshot
 
     def __post_init__(self) -> None:
         if not self.time_limit > 0:

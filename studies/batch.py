@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import traceback
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ..models.errors import KubestowError, is_interrupt
 from ..models.results.study import StudiedInstance, StudiedTier, Study
 from ..models.snapshot import Snapshot
-from ..planners.comparison.compare import compared
-from ..solver.api import load_solver, solve_both
+from ..planners.comparison.compare import compare
+from ..solver.api import load_solver
 from ..solver.decomposition.base import Lost
 from ..solver.decomposition.engine import engine_for
 
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from ..solver.options import SolveOptions
+    from .external import ExternalScheduler
 
 
 def study(
@@ -25,6 +27,7 @@ def study(
     options: SolveOptions,
     watch: Callable[[StudiedInstance], None] = lambda row: None,
     stopped: Callable[[], bool] = lambda: False,
+    scheduler: ExternalScheduler | None = None,
 ) -> Study:
     """Solve instances and tabulate the results.
 
@@ -41,6 +44,8 @@ def study(
         Called with each instance when it is done.
     stopped : callable
         Whether no further instance is to be begun.
+    scheduler : ExternalScheduler, optional
+        A third scheduler to score.
     """
     done = {k: item for k, item in enumerate(snapshots) if isinstance(item, StudiedInstance)}
     for row in done.values():
@@ -54,7 +59,7 @@ def study(
             threads = max(1, options.workers // max(1, min(engine.slots, len(waiting))))
             each = replace(options, workers=threads, engine="local", dask=None)
             pieces = _waiting(waiting.values(), done, stopped)
-            for place, result in engine.run(_solve, each, pieces, _ignore):
+            for place, result in engine.run(partial(_solve, scheduler=scheduler), each, pieces, _ignore):
                 number = numbers[place]
                 row = _lost(waiting[number], result) if isinstance(result, Lost) else result
                 done[number] = row
@@ -84,11 +89,16 @@ def _lost(snapshot: Snapshot, lost: Lost) -> StudiedInstance:
     return StudiedInstance.failed(snapshot.name, str(lost.error))
 
 
-def _solve(options: SolveOptions, snapshot: Snapshot, report: Callable[[Any], None]) -> StudiedInstance:
+def _solve(
+    options: SolveOptions,
+    snapshot: Snapshot,
+    report: Callable[[Any], None],
+    scheduler: ExternalScheduler | None = None,
+) -> StudiedInstance:
     """Solve one instance; the function that engines run."""
     load_solver()  # on a worker of Dask's it would take of the first instance's time
     try:
-        optimal, greedy = solve_both(snapshot, options)
+        comparison = compare(snapshot, options, given=scheduler.place(snapshot) if scheduler else None)
     except KubestowError as error:
         return StudiedInstance.failed(snapshot.name, str(error))
     except Exception as error:
@@ -96,7 +106,7 @@ def _solve(options: SolveOptions, snapshot: Snapshot, report: Callable[[Any], No
             raise KeyboardInterrupt from None
         traceback.print_exc()
         return StudiedInstance.failed(snapshot.name, f"a bug in kubestow: {type(error).__name__}: {error}")
-    comparison = compared(optimal, greedy)
+    optimal, greedy, given = comparison.optimal, comparison.greedy, comparison.given
     tiers = tuple(
         StudiedTier(
             name=tier.name,
@@ -106,8 +116,9 @@ def _solve(options: SolveOptions, snapshot: Snapshot, report: Callable[[Any], No
             gap=0 if tier.bound is None else abs(tier.bound - tier.optimal),
             proven=tier.proven,
             greedy=tier.greedy,
+            given=given.tiers[number].value if given else None,
         )
-        for tier in comparison.tiers
+        for number, tier in enumerate(comparison.tiers)
     )
     return StudiedInstance(
         instance=snapshot.name,
@@ -121,4 +132,5 @@ def _solve(options: SolveOptions, snapshot: Snapshot, report: Callable[[Any], No
         greedy_seconds=greedy.stats.wall_seconds,
         first_difference=comparison.first_difference,
         tiers=tiers,
+        given_admissible=given.stats.admissible if given else None,
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -12,11 +13,12 @@ from ..instances.parsing.documents import the_document
 from ..instances.parsing.files import read_file
 from ..instances.what_if.file import parse_profile, read_changes
 from ..models.inputs.changes import ChangeSet, UseProfile
-from .origins import Instance, digest_of, there
+from .external import PYTHON, ExternalScheduler
+from .origins import Instance, beside, digest_of, there
 from .sources import instances_of
 
 if TYPE_CHECKING:
-    from ..models.inputs.study_file import StudyFile, Variant
+    from ..models.inputs.study_file import OwnScheduler, StudyFile, Variant
 
 _LENGTH: Final = 24
 """Hexadecimal digits of an id: 96 bits, so that a billion runs do not meet by accident."""
@@ -42,6 +44,15 @@ class Conditions:
 
 
 @dataclass(frozen=True)
+class External:
+    """A user's scheduler, as the study file defines it, with the hash of its files at planning time."""
+
+    written: OwnScheduler
+    scheduler: ExternalScheduler
+    digest: str
+
+
+@dataclass(frozen=True)
 class Run:
     """One instance, solved once in one way.
 
@@ -63,6 +74,7 @@ class Run:
     time_limit: float
     threads: int
     work_limit: float | None = None
+    external: External | None = None
 
     def __str__(self) -> str:
         """Return the run in a few words."""
@@ -82,13 +94,21 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
     variants = [
         _conditions(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)
     ]
+    schedulers = [each if isinstance(each, str) else _external(each, file) for each in study.schedulers]
     return [
         _run(study, instance, scheduler, conditions, seed)
         for instance in instances_of(study, file)
         for conditions in variants
-        for scheduler in study.schedulers
+        for scheduler in schedulers
         for seed in (study.seeds if scheduler == _OPTIMAL else (None,))
     ]
+
+
+def _external(own: OwnScheduler, file: str) -> External:
+    scheduler = ExternalScheduler.of(
+        own.command or PYTHON + own.python, math.inf, own.name, beside(file, ".")
+    )
+    return External(own, scheduler, scheduler.digest())
 
 
 def _conditions(variant: Variant, file: str, place: str) -> Conditions:
@@ -105,8 +125,9 @@ def _conditions(variant: Variant, file: str, place: str) -> Conditions:
 
 
 def _run(
-    study: StudyFile, instance: Instance, scheduler: str, conditions: Conditions, seed: int | None
+    study: StudyFile, instance: Instance, chosen: str | External, conditions: Conditions, seed: int | None
 ) -> Run:
+    scheduler, external = (chosen, None) if isinstance(chosen, str) else (chosen.written.name, chosen)
     variant = conditions.variant
     limit = variant.time_limit or study.time_limit
     definition: dict[str, Any] = {
@@ -119,8 +140,10 @@ def _run(
         "timeLimit": limit,
         "threads": study.threads,
     }
+    if external is not None:
+        definition["external"] = [external.written.model_dump(), external.digest]
     if study.work_limit is not None:
         definition["workLimit"] = study.work_limit
     text = orjson.dumps(definition, option=orjson.OPT_SORT_KEYS)
     name = hashlib.sha256(text).hexdigest()[:_LENGTH]
-    return Run(name, instance, scheduler, conditions, seed, limit, study.threads, work_limit=study.work_limit)
+    return Run(name, instance, scheduler, conditions, seed, limit, study.threads, study.work_limit, external)

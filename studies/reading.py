@@ -10,7 +10,7 @@ from ..instances.parsing.documents import the_document
 from ..instances.parsing.files import read_file
 from ..instances.raw_objects import plain
 from ..models.errors import InputError
-from ..models.inputs.study_file import OpenbFiles, Source, StudyFile, StudyPart, Variant
+from ..models.inputs.study_file import OpenbFiles, OwnScheduler, Source, StudyFile, StudyPart, Variant
 from ..models.validation.reading import first_fault
 
 if TYPE_CHECKING:
@@ -66,7 +66,12 @@ def is_study(path: str | Path) -> bool:
     return isinstance(raw, dict) and "instances" in raw and raw.get("kind", "Study") == "Study"
 
 
-_PARTS: Final[Mapping[str, type[StudyPart]]] = {"instances": Source, "openb": OpenbFiles, "variants": Variant}
+_PARTS: Final[Mapping[str, type[StudyPart]]] = {
+    "instances": Source,
+    "openb": OpenbFiles,
+    "variants": Variant,
+    "schedulers": OwnScheduler,
+}
 
 
 def _known(steps: tuple[int | str, ...]) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 import traceback
 from dataclasses import replace
@@ -12,6 +13,7 @@ from ..models.errors import KubestowError, is_interrupt
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
+from ..planners.comparison.given import score_given
 from ..planners.comparison.what_if import settled
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
 from .rows import Solved, about_run, failed
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 
     from ..models.plan import Plan, Tier
     from ..models.snapshot import Snapshot
-    from .plan import Run
+    from .plan import External, Run
 
 BEGUN: Final = "begun"
 """What a run tells of itself before anything else."""
@@ -62,7 +64,9 @@ def _changed(run: Run, snapshot: Snapshot) -> Snapshot:
 
 def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
     prefer = run.conditions.variant.prefer
-    if run.scheduler == "greedy":
+    if run.external is not None:
+        plan = _external(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))
+    elif run.scheduler == "greedy":
         plan = solve_greedy_round(snapshot, prefer, waited=waited).plan
     else:
         options = SolveOptions(
@@ -85,6 +89,17 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
     rows = tuple(StudyRow(**about, **_tier(plan, n, tier)) for n, tier in enumerate(plan.tiers))
     # A round without pods has no tiers, and is a run all the same.
     return Solved(rows or (StudyRow(**about),), plan.stats.interrupted)
+
+
+def _external(external: External, snapshot: Snapshot, options: SolveOptions) -> Plan:
+    scheduler = replace(external.scheduler, timeout=external.written.timeout or options.time_limit)
+    if os.path.isdir(scheduler.folder) and scheduler.digest() != external.digest:
+        raise KubestowError(f"scheduler {scheduler.name}: its files have changed; start the study again")
+    start = time.monotonic()
+    placements = scheduler.place(snapshot)
+    seconds = round(time.monotonic() - start, 3)
+    plan = score_given(snapshot, placements, options).plan
+    return plan.model_copy(update={"stats": plan.stats.model_copy(update={"wall_seconds": seconds})})
 
 
 def _tier(plan: Plan, number: int, tier: Tier) -> dict[str, Any]:

@@ -141,7 +141,7 @@ class Objects:
         document = as_list(file, document)
         where = place
         try:
-            for number, (where, kind, version, raw) in enumerate(_unroll(file, document, place), 1):
+            for number, (where, kind, version, raw) in enumerate(unroll(file, document, place), 1):
                 self._add(file, where, kind, version, raw)
                 if number % OBJECTS_UNHEARD == 0:
                     self._watch(
@@ -227,7 +227,7 @@ def first_few(names: list[str], shown: int = 3) -> str:
     return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
 
 
-def _unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str, dict[str, Any]]]:
+def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str, dict[str, Any]]]:
     """Yield place, kind, apiVersion and content of each object; a list's items may leave both to the list."""
     if document is None:
         return
@@ -266,4 +266,4 @@ def _unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, st
             whole = item | {field: item.get(field) or value for field, value in inherited.items()}
         else:
             whole = with_kind(item)
-        yield from _unroll(file, whole, f"{place} items[{index}]")
+        yield from unroll(file, whole, f"{place} items[{index}]")

@@ -45,7 +45,7 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
     columns : sequence of str
         Columns that must be there, in any order, among others.
     name : str
-        The column whose cells name the rows: filled, each once.
+        The column whose cells name the rows: filled, each once. Empty if there is none.
 
     Raises
     ------
@@ -68,7 +68,7 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
             row = Row(path, reader.line_num, dict(zip(heading, cells, strict=False)))
             if len(cells) != len(heading):
                 row.refuse("", f"has {len(cells)} cells where the heading has {len(heading)}")
-            key = row.text(name)
+            key = row.text(name) if name else str(reader.line_num)
             if not key:
                 row.refuse(name, "required")
             if key in seen:

@@ -40,7 +40,11 @@ def _instance(section: Section) -> KnownInstance:
     found = KnownInstance(
         input=section.text("input"),
         rules=section.text("rules"),
-        tiers={name: tuple(map(_tier, section.sections(name))) for name in SCHEDULERS},
+        tiers={
+            name: tuple(map(_tier, section.sections(name)))
+            for name in (*SCHEDULERS, "given")
+            if section.has(name)
+        },
     )
     section.close()
     return found

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self, get_args
 
 from pydantic import (
     BaseModel,
@@ -11,6 +11,7 @@ from pydantic import (
     ConfigDict,
     Field,
     PlainValidator,
+    TypeAdapter,
     model_validator,
 )
 from pydantic.alias_generators import to_camel
@@ -218,6 +219,30 @@ class Variant(StudyPart):
     max_violations: int | None = Field(default=None, ge=0)
 
 
+class OwnScheduler(StudyPart):
+    """A user's scheduler: a command, or `MODULE:FUNCTION`. `timeout` defaults to the run's time limit."""
+
+    name: str = Field(min_length=1)
+    command: str | tuple[str, ...] = ""
+    python: str = ""
+    timeout: float | None = Field(default=None, gt=0)
+
+    @model_validator(mode="after")
+    def _complete(self) -> Self:
+        if bool(self.command) == bool(self.python):
+            raise ValueError("must have either command or python")
+        if self.name in get_args(Scheduler):
+            raise ValueError(f"{self.name} is a built-in scheduler; choose another name")
+        return self
+
+
+def _scheduler(value: Any) -> Any:
+    """Validate one alternative only, so that an error names the right field."""
+    return TypeAdapter(OwnScheduler if isinstance(value, dict | OwnScheduler) else Scheduler).validate_python(
+        value
+    )
+
+
 class StudyFile(StudyPart):
     """A whole study.
 
@@ -237,7 +262,9 @@ class StudyFile(StudyPart):
     kind: Literal["Study"] = "Study"
     name: str = Field(default="", max_length=200)
     instances: tuple[Source, ...] = Field(min_length=1)
-    schedulers: tuple[Scheduler, ...] = Field(default=("optimal", "greedy"), min_length=1)
+    schedulers: tuple[Annotated[Scheduler | OwnScheduler, BeforeValidator(_scheduler)], ...] = Field(
+        default=("optimal", "greedy"), min_length=1
+    )
     variants: tuple[Variant, ...] = Field(default=(Variant(name="default"),), min_length=1)
     seeds: Seeds = (0,)
     time_limit: float = Field(default=60.0, gt=0)
@@ -262,7 +289,7 @@ class StudyFile(StudyPart):
     @model_validator(mode="after")
     def _each_once(self) -> Self:
         for what, names in (
-            ("schedulers", self.schedulers),
+            ("schedulers", tuple(s if isinstance(s, str) else s.name for s in self.schedulers)),
             ("seeds", self.seeds),
             ("names of variants", tuple(variant.name for variant in self.variants)),
         ):

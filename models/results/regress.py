@@ -43,7 +43,7 @@ class JudgedRound(PlanModel):
     `first_difference` is the first tier whose value is another one; `contradictions` are told in words.
     """
 
-    scheduler: Literal["greedy", "optimal"]
+    scheduler: Literal["greedy", "optimal", "given"]
     verdict: Verdict
     first_difference: str | None
     contradictions: tuple[str, ...]

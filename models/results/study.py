@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Final
 
 from ..plan import Sense
-from ..plan_model import DocumentModel, PlanModel
+from ..plan_model import DocumentModel, SparseModel
 
 ERROR: Final = "ERROR"
 """The status of an instance that could not be read or solved."""
 
 
-class StudiedTier(PlanModel):
+class StudiedTier(SparseModel):
     """One tier of one instance; `gap` is how far the value is from the bound."""
 
     name: str
@@ -21,9 +21,12 @@ class StudiedTier(PlanModel):
     gap: int
     proven: bool
     greedy: int
+    given: int | None = None
+
+    omitted_if_none = ("given",)
 
 
-class StudiedInstance(PlanModel):
+class StudiedInstance(SparseModel):
     """One instance: its size, what both schedulers reached, and how long they took.
 
     `first_difference` is the first tier in which the schedulers differ; `admissible` is false where the
@@ -44,6 +47,9 @@ class StudiedInstance(PlanModel):
     first_difference: str | None
     tiers: tuple[StudiedTier, ...]
     error: str | None = None
+    given_admissible: bool | None = None
+
+    omitted_if_none = ("given_admissible",)
 
     @classmethod
     def failed(cls, instance: str, error: str) -> StudiedInstance:

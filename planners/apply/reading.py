@@ -61,6 +61,8 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
         raise InputError(
             file, "", "", "is a comparison of two releases, and none of its plans is to be carried out"
         )
+    if "hindsight" in document:
+        raise InputError(file, "", "", "treats running pods as pending; plan moves with `kubestow rebalance`")
     field = ""
     if "optimal" in document and "greedy" in document:
         if scheduler is None:

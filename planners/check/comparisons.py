@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...models.lifecycle.leaving import without_pods
 from .answers import Finding
 from .plans import check_plan
 
@@ -17,9 +18,15 @@ if TYPE_CHECKING:
 
 def check_comparison(snapshot: Snapshot, both: Comparison) -> list[Finding]:
     """Check both plans, the table of tiers, the first difference and the table of pods."""
+    if both.hindsight is not None:
+        snapshot = without_pods(snapshot, (), frozenset(both.hindsight.rescheduled))
     findings = [*check_plan(snapshot, both.optimal), *check_plan(snapshot, both.greedy), *_tables(both)]
     if both.without_evictions is not None:
         findings += _without_evictions(snapshot, both, both.without_evictions)
+    if both.given is not None:
+        findings += check_plan(snapshot, both.given)
+    if both.hindsight is not None:
+        findings.append(Finding("hindsight: its lists of pods and counts of nodes", None, "not looked at"))
     return findings
 
 

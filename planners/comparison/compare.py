@@ -9,10 +9,12 @@ from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantP
 from ...models.progress import unwatched
 from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both
+from .given import score_given
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ...models.inputs.placements import Placements
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback
@@ -26,6 +28,7 @@ def compare(
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
     without_evictions: bool = False,
+    given: Placements | Plan | None = None,
 ) -> Comparison:
     """Solve a round with both schedulers and set the plans side by side; `api.solve_round` has the rest.
 
@@ -34,9 +37,15 @@ def compare(
     without_evictions : bool
         Whether the best plan that evicts nobody is beside them. It is searched as the other was, with a time
         limit of its own, where the optimum evicts somebody.
+    given : Placements or Plan, optional
+        A third scheduler's result. The search starts from it if it beats greedy.
     """
     options = options or SolveOptions()
-    found = compared(*solve_both(snapshot, options, progress, watch=watch, waited=waited))
+    scored = None if given is None else score_given(snapshot, given, options)
+    known = scored.outcome if scored and scored.outcome.admissible else None
+    found = compared(*solve_both(snapshot, options, progress, watch=watch, waited=waited, known=known))
+    if scored:
+        found = found.model_copy(update={"given": scored.plan})
     optimal = found.optimal
     if not without_evictions or optimal.stats.interrupted:
         return found
@@ -82,6 +91,7 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     for scheduler, before, after in (
         ("optimal", earlier.optimal.tiers, now.optimal.tiers),
         ("greedy", earlier.greedy.tiers, now.greedy.tiers),
+        *([("given", earlier.given.tiers, now.given.tiers)] if earlier.given and now.given else []),
     ):
         worse = _first_worse(before, after)
         if worse is not None:

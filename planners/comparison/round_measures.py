@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.build import build_cluster
@@ -9,6 +10,9 @@ from ...framework.measures.fragmentation import fragmentation
 from ...framework.runs.free_nodes import free_nodes
 from ...framework.state.state import State
 from ...solver.api import solve_both
+from ...solver.deadline import Deadline
+from ..disruption.rebalance.api import rebalance
+from ..disruption.rebalance.round import MoveWishes
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -46,6 +50,8 @@ class RoundMeasures(NamedTuple):
         How many are free, and how many more could be.
     interrupted : bool
         Whether Ctrl-C ended the search early.
+    admitted_by_moves : int
+        Pending pods that `rebalance --goal admit` places beyond kube-scheduler without moves or evictions.
     """
 
     pending: int
@@ -55,6 +61,7 @@ class RoundMeasures(NamedTuple):
     fragmentation: Mapping[str, float]
     nodes: FreeNodes
     interrupted: bool = False
+    admitted_by_moves: int = 0
 
 
 def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
@@ -65,8 +72,16 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
     KubestowError
         As `api.solve`.
     """
+    until = Deadline.after(options.time_limit)
     optimal, greedy = solve_both(snapshot, options)
     cluster = build_cluster(snapshot)
+    admitted, interrupted = 0, optimal.stats.interrupted
+    if len(optimal.bindings) < len(cluster.pending) and not interrupted:
+        rest = replace(options, time_limit=max(until.remaining, options.time_limit / 4))
+        moved = rebalance(snapshot, MoveWishes(goal="admit"), rest)
+        interrupted = moved.stats.interrupted
+        if moved.optimal.moves:
+            admitted = max(0, len(moved.optimal.bindings) - len(moved.heuristic.bindings))
     return RoundMeasures(
         pending=len(cluster.pending),
         schedulers={plan.scheduler: _of(plan) for plan in (optimal, greedy)},
@@ -74,7 +89,8 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
         proven=optimal.status == "OPTIMAL",
         fragmentation=fragmentation(cluster, State.initial(cluster)),
         nodes=free_nodes(snapshot),
-        interrupted=optimal.stats.interrupted,
+        interrupted=interrupted,
+        admitted_by_moves=admitted,
     )
 
 

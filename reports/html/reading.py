@@ -193,6 +193,8 @@ def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Do
         why = f"no document of `kubestow {command} -o json`: {fault['msg']}"
         raise InputError(name, "", field, why) from None
     if isinstance(read, Comparison):
+        if read.hindsight is not None:
+            raise InputError(name, "", "hindsight", "has no page; compare without --reschedule")
         if [tier.name for tier in read.optimal.tiers] != [tier.name for tier in read.greedy.tiers]:
             raise InputError(name, "", "greedy.tiers", "are other tiers than those of optimal")
         return Rounds({"optimal": read.optimal, "greedy": read.greedy}, read)

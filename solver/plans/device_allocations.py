@@ -23,12 +23,17 @@ if TYPE_CHECKING:
 
 def chosen_devices(cluster: Cluster, plan: Plan) -> dict[str, Allocation]:
     """Read the allocations of a plan, without unknown devices: the checks report these as missing."""
+    return read_allocations(cluster, plan.allocations)
+
+
+def read_allocations(cluster: Cluster, allocations: tuple[dict[str, Any], ...]) -> dict[str, Allocation]:
+    """Reverse `written`, skipping claims with unknown devices."""
     index = device_index(cluster)
-    if index is None or not plan.allocations:
+    if index is None or not allocations:
         return {}
     newest = newest_devices(index)
     found: dict[str, Allocation] = {}
-    for item in plan.allocations:
+    for item in allocations:
         try:
             found[item["claim"]] = reread(item["devices"], newest.__getitem__, item["node"] or "")
         except KeyError:

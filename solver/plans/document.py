@@ -43,7 +43,7 @@ def build_plan(
     outcome: Outcome,
     valuation: ObjectiveVector,
     bounds: Mapping[str, tuple[int, bool]] | None,
-    scheduler: Literal["optimal", "greedy"],
+    scheduler: Literal["optimal", "greedy", "given"],
     stats: Stats,
 ) -> Plan:
     """Turn indices into names.

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def judged(
-    scheduler: Literal["greedy", "optimal"],
+    scheduler: Literal["greedy", "optimal", "given"],
     known: Sequence[KnownTier],
     now: Sequence[Tier],
     version: str,

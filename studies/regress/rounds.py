@@ -19,8 +19,9 @@ if TYPE_CHECKING:
     from ...models.inputs.suite import KnownTier, SuiteRound
     from ...models.results.study import StudiedInstance
     from ...solver.options import SolveOptions
+    from ..external import ExternalScheduler
 
-Vectors = dict[Literal["greedy", "optimal"], tuple[Tier, ...]]
+Vectors = dict[Literal["greedy", "optimal", "given"], tuple[Tier, ...]]
 Tiers = dict[str, tuple["KnownTier", ...]]
 
 
@@ -34,11 +35,14 @@ class SolvedSuite:
 
 
 def solve_suite(
-    rounds: Sequence[SuiteRound], options: SolveOptions, watch: Callable[[StudiedInstance], None]
+    rounds: Sequence[SuiteRound],
+    options: SolveOptions,
+    watch: Callable[[StudiedInstance], None],
+    scheduler: ExternalScheduler | None = None,
 ) -> SolvedSuite:
     """Solve the rounds that were read as `study` does; `watch` is called with each when it is done."""
     snapshots = [round_.snapshot for round_ in rounds if round_.snapshot is not None]
-    result = study(snapshots, options, watch)
+    result = study(snapshots, options, watch, scheduler=scheduler)
     found = {row.instance: row for row in result.instances if not row.interrupted}
     return SolvedSuite(tuple(rounds), found, result.interrupted)
 
@@ -101,10 +105,10 @@ def best_known(
         elif item.state == "compared" and not any(r.contradictions for r in item.rounds):
             then = known[name]
             better: Tiers = {
-                scheduler: best_of(then.tiers[scheduler], found, version, accept_worse=accept_worse)
+                scheduler: best_of(then.tiers.get(scheduler, ()), found, version, accept_worse=accept_worse)
                 for scheduler, found in vectors(solved.found[name]).items()
             }
-            best[name] = KnownInstance(input=then.input, rules=then.rules, tiers=better)
+            best[name] = KnownInstance(input=then.input, rules=then.rules, tiers={**then.tiers, **better})
     return best
 
 
@@ -124,7 +128,12 @@ def vectors(row: StudiedInstance) -> Vectors:
         )
         for tier in row.tiers
     )
-    return {"greedy": tuple(greedy), "optimal": tuple(optimal)}
+    found: Vectors = {"greedy": tuple(greedy), "optimal": tuple(optimal)}
+    if row.given_admissible is not None:
+        found["given"] = tuple(
+            Tier(name=t.name, sense=t.sense, value=t.given or 0, bound=None, proven=False) for t in row.tiers
+        )
+    return found
 
 
 def _judge_round(
@@ -146,8 +155,9 @@ def _judge_round(
     found = vectors(row)
     # An outcome of greedy's that is not admissible is no plan that a bound speaks of; it is the answer then.
     limits = limits_of(known.tiers["optimal"], found["optimal"], version) if row.admissible else []
+    bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(
-        judged(scheduler, known.tiers[scheduler], now, version, limits if scheduler == "greedy" else ())
+        judged(scheduler, known.tiers.get(scheduler, ()), now, version, limits if bounded[scheduler] else ())
         for scheduler, now in found.items()
     )
     return JudgedInstance(instance=round_.name, state="compared", rounds=judgements)

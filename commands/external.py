@@ -1,0 +1,41 @@
+"""The options that name an external scheduler."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from .options import FiniteRange, given, options
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..studies.external import ExternalScheduler
+
+scheduler_options = options(
+    click.option(
+        "--scheduler",
+        metavar="COMMAND",
+        help="Also score this command, or python:MODULE:FUNCTION (docs/schedulers.md).",
+    ),
+    click.option(
+        "--scheduler-timeout",
+        metavar="SECONDS",
+        type=FiniteRange(min=0, min_open=True),
+        default=60.0,
+        show_default=True,
+        help="Time that --scheduler gets for each instance.",
+    ),
+)
+
+
+def scheduler_of(choices: Mapping[str, Any]) -> ExternalScheduler | None:
+    """Read the external scheduler, if there is one."""
+    from ..studies.external import ExternalScheduler
+
+    if choices["scheduler"] is not None:
+        return ExternalScheduler.of(choices["scheduler"], choices["scheduler_timeout"])
+    if given("scheduler_timeout"):
+        raise click.UsageError("--scheduler-timeout requires --scheduler")
+    return None

@@ -1,0 +1,165 @@
+"""Read an external scheduler's placements: a later dump, Binding objects, a plan, or `pod,node` CSV."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, Final
+
+from pydantic import ValidationError
+
+from ..models.errors import InputError
+from ..models.inputs.placements import Placements
+from ..models.plan import Plan
+from ..models.validation.reading import first_fault
+from .manifests import parse_snapshot
+from .parsing.documents import as_utf8, read_documents
+from .parsing.objects import unroll
+from .parsing.rows import rows_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ..models.snapshot import Snapshot
+
+_HEADER: Final = re.compile(rb'^(?=[\w ",;\t]*\bpod\b)(?=[\w ",;\t]*\bnode\b)[\w ",;\t]+\r?$', re.I | re.M)
+_BINDING: Final = re.compile(rb"""\bkind["']?\s*:\s*["']?(?:Binding|Eviction)(?:List)?\b""")
+_PLAN: Final = re.compile(rb'"scheduler"\s*:\s*"(?:greedy|optimal|given)"|^scheduler:', re.M)
+
+
+def parse_placements(
+    snapshot: Snapshot, source: str, files: Iterable[tuple[str, bytes]]
+) -> Placements | Plan:
+    """Recognise the format of files by their content, and read them.
+
+    Raises
+    ------
+    InputError
+        If they are malformed, or name a pod or node that the snapshot lacks.
+    """
+    contents = [(file, as_utf8(file, content)) for file, content in files]
+    if len(contents) == 1:
+        [(file, content)] = contents
+        start = content[:4096].replace(b"\r", b"\n")
+        if file.lower().endswith((".csv", ".tsv")) or (_HEADER.search(start) and b"apiVersion" not in start):
+            return named_placements(snapshot, source, _rows(file, content))
+        if _PLAN.search(content) and (plan := _plan(file, content)) is not None:
+            return plan
+    if any(_BINDING.search(content) for _, content in contents) and (pairs := list(_bindings(contents))):
+        return named_placements(snapshot, source, pairs)
+    return observed_placements(snapshot, parse_snapshot(contents, name=source))
+
+
+def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str, str | None]]) -> Placements:
+    """Resolve pairs of pod and node. A running pod without a node is evicted."""
+    pods = {pod.key: pod for pod in snapshot.pods}
+    keys: dict[str, list[str]] = {key: [key] for key in pods}
+    for pod in snapshot.pods:
+        keys.setdefault(pod.name, []).append(pod.key)
+    known = {node.name for node in snapshot.nodes}
+    found: dict[str, str] = {}
+    for name, node in pairs:
+        if len(keys.get(name, ())) != 1:
+            problem = "is ambiguous" if name in keys else f"is not in {snapshot.name}"
+            raise InputError(source, f"pod {name!r}", "", f"{problem}; name a pod as NAMESPACE/NAME")
+        [key] = keys[name]
+        home = pods[key].spec.node_name
+        if node and node != home and (not isinstance(node, str) or node not in known):
+            raise InputError(source, f"pod {key}", "node", f"{node!r} is not a node of {snapshot.name}")
+        if node and home and node != home:
+            raise InputError(source, f"pod {key}", "node", f"already runs on {home}; place pending pods only")
+        if found.setdefault(key, node or "") != (node or ""):
+            raise InputError(source, f"pod {key}", "node", "has two different values; keep one")
+    running = {key for key in found if pods[key].spec.node_name}
+    nodes = {key: node for key, node in found.items() if node and key not in running}
+    return Placements(source, nodes, frozenset(key for key in running if not found[key]) or None)
+
+
+def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
+    """Compare a snapshot with a later one. A new nomination counts as a placement."""
+    later, known = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
+    pods = [pod for pod in before.pods if not pod.is_terminal]
+    if (after.pods or after.nodes) and not any(pod.key in later for pod in pods):
+        raise InputError(
+            after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
+        )
+    nodes, gone, complete = {}, set(), bool(after.nodes)
+    for pod in pods:
+        now = later.get(pod.key)
+        if pod.spec.node_name:
+            complete |= now is not None
+            if (
+                now is None
+                or now.is_terminal
+                or now.is_terminating
+                or now.spec.node_name != pod.spec.node_name
+            ):
+                gone.add(pod.key)
+        elif now is not None:
+            nominated = now.status.nominated_node_name
+            if node := now.spec.node_name or (
+                None if nominated == pod.status.nominated_node_name else nominated
+            ):
+                nodes[pod.key] = node
+    ignored = {
+        "pods": len(later.keys() - {pod.key for pod in before.pods}),
+        "placements on nodes": sum(node not in known for node in nodes.values()),
+    }
+    return Placements(
+        after.name,
+        {key: node for key, node in nodes.items() if node in known},
+        frozenset(gone) if complete else None,
+        observed=True,
+        allocations=tuple(_allocations(before, after, nodes)),
+        notes=tuple(
+            f"{after.name}: ignored {what} that the instance lacks: {n}" for what, n in ignored.items() if n
+        ),
+    )
+
+
+def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) -> Iterator[dict[str, Any]]:
+    earlier = {claim.key: claim.status.allocation for claim in before.resource_claims}
+    for claim in after.resource_claims:
+        allocation = claim.status.allocation
+        users = (nodes.get(f"{claim.namespace}/{user.name}") for user in claim.status.reserved_for)
+        if (
+            allocation
+            and earlier.get(claim.key, allocation) != allocation
+            and (node := next(filter(None, users), None))
+        ):
+            devices = [
+                r.model_dump(mode="json", by_alias=True, exclude_none=True)
+                for r in allocation.devices.results
+            ]
+            yield {"claim": claim.key, "node": node, "devices": devices}
+
+
+def _rows(file: str, content: bytes) -> Iterator[tuple[str, str | None]]:
+    for row in rows_of(file, content, ("pod", "node"), ""):
+        pod, namespace, node = row.text("pod"), row.text("namespace"), row.text("node")
+        yield (
+            f"{namespace}/{pod}" if namespace and "/" not in pod else pod,
+            None if node == "<none>" else node,
+        )
+
+
+def _plan(file: str, content: bytes) -> Plan | None:
+    document = next(read_documents(file, content), None)
+    try:
+        return Plan.model_validate(document) if isinstance(document, dict) and "tiers" in document else None
+    except ValidationError as error:
+        raise InputError(file, "", *first_fault(error)) from None
+
+
+def _bindings(contents: Sequence[tuple[str, bytes]]) -> Iterator[tuple[str, str | None]]:
+    for file, content in contents:
+        for number, document in enumerate(read_documents(file, content), 1):
+            for place, kind, _, raw in unroll(file, document, f"document {number}"):
+                match kind, raw.get("metadata"), raw.get("target"):
+                    case "Binding", {"name": str(name), **meta}, {"name": str(node)} if node:
+                        yield f"{meta.get('namespace') or 'default'}/{name}", node
+                    case "Eviction", {"name": str(name), **meta}, _:
+                        yield f"{meta.get('namespace') or 'default'}/{name}", None
+                    case "Binding", {"name": str()}, _:
+                        raise InputError(file, place, "target.name", "required")
+                    case "Binding" | "Eviction", _, _:
+                        raise InputError(file, place, "metadata.name", "required")

@@ -1,0 +1,31 @@
+"""The decisions of an external scheduler, by name."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+
+@dataclass(frozen=True)
+class Placements:
+    """Where a scheduler put the pods of a round.
+
+    Attributes
+    ----------
+    source : str
+        The file or scheduler, for messages.
+    nodes : mapping
+        Node by key of pending pod, in the order in which bindings are tried first.
+    evicted : frozenset of str or None
+        Keys of running pods that are gone; None if the source does not say.
+    observed : bool
+        Whether the source is a dump, in which a pod may be gone without having been preempted.
+    allocations : tuple of dict
+        Devices of ResourceClaims, as in `Plan.allocations`.
+    """
+
+    source: str
+    nodes: Mapping[str, str]
+    evicted: frozenset[str] | None = None
+    observed: bool = False
+    allocations: tuple[dict[str, Any], ...] = ()
+    notes: tuple[str, ...] = ()

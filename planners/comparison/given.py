@@ -1,0 +1,129 @@
+"""Turn an external scheduler's placements into a replayed plan, or name the rule that they break."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ...encoders.build import build_problem
+from ...framework.build import build_cluster
+from ...framework.measures.group_rules import broken_groups, faults_of_groups
+from ...framework.rules.supported import require_supported
+from ...framework.state.moves import Bind, Deallocate, Leave, Move, pods_leaving
+from ...framework.state.state import State
+from ...models.errors import InputError
+from ...models.plan import Plan, Stats
+from ...solver.deadline import Deadline
+from ...solver.ordering.assignment import Assignment
+from ...solver.ordering.sequencer import Sequencer
+from ...solver.plans.apply import new_allocations
+from ...solver.plans.device_allocations import read_allocations
+from ...solver.plans.document import build_plan
+from ...solver.plans.nominations import derive_nominations
+from ...solver.plans.objective import valuate
+from ...solver.plans.outcome import SolvedRound
+from ...solver.plans.preemptors import preemptors
+from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, replay
+from .given_order import GivenOrder
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.cluster import Cluster
+    from ...models.inputs.placements import Placements
+    from ...models.snapshot import Snapshot
+    from ...solver.options import SolveOptions
+
+
+def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOptions) -> SolvedRound:
+    """Order, replay and value placements. A plan keeps its own steps.
+
+    Raises
+    ------
+    ReplayFailure
+        If no order is found in which every binding passes every filter.
+    """
+    cluster = build_cluster(options.applied_to(snapshot))
+    require_supported(cluster)
+    devices = read_allocations(cluster, given.allocations)
+    notes: list[str] = []
+    if isinstance(given, Plan):
+        source, moves = "the given plan", moves_of(cluster, given)
+    else:
+        source, notes = given.source, list(given.notes)
+        moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
+    run, initial, left = follow(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
+    if run.fault:
+        raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.fault}", *notes]))
+    outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
+    outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in left})
+    # Victims are left out here: kube-scheduler itself evicts members of gangs.
+    for broken in faults_of_groups(cluster, outcome.placed, ()):
+        if broken_groups(cluster, outcome.placed, left):
+            raise ReplayFailure(f"{source}: {broken}")
+    value = valuate(cluster, outcome, options.prefer, end=run.end)
+    fault = next(
+        inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its budget"
+    )
+    if fault:
+        notes.append(f"{source}: not admissible, so the bounds do not apply to it: {fault}")
+    outcome = replace(outcome, admissible=not fault)
+    plan = build_plan(cluster, outcome, value, None, "given", Stats(verified=True, admissible=not fault))
+    plan = plan.model_copy(update={"notes": (*plan.notes, *notes)})
+    return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
+
+
+def _steps(
+    cluster: Cluster, given: Placements, devices: Mapping[str, Allocation], until: Deadline, notes: list[str]
+) -> list[Move]:
+    """Return the best order found. If it is invalid, its replay fails at the first rejected pod."""
+    placed, victims = _decisions(cluster, given, notes)
+    order = GivenOrder(cluster, placed, victims, devices)
+    if not order.stuck:
+        return order.moves
+    if found := _searched(cluster, order, Assignment(placed, victims, devices), until):
+        return found
+    if needed := order.preempt(running=given.evicted is None):
+        if count := sum(not cluster.pods[v].terminating for v in needed):
+            notes.append(
+                f"{given.source} names no victims; evictions inferred by kube-scheduler's rule: {count}"
+            )
+        victims |= needed
+        order = GivenOrder(cluster, placed, victims, devices)
+        if order.stuck and (found := _searched(cluster, order, Assignment(placed, victims, devices), until)):
+            return found
+    return [*order.moves, *(Bind(*pair) for pair in order.stuck.items())]
+
+
+def _decisions(
+    cluster: Cluster, given: Placements, notes: list[str]
+) -> tuple[dict[int, int], frozenset[int]]:
+    """Return the placements and victims that belong to the round, by index."""
+    pending = {cluster.pods[i].key: i for i in cluster.pending}
+    if outside := [key for key in given.nodes if key not in pending]:
+        reason = "is not in the round; check its scheduling gates, and that its schedulerName has a profile"
+        if not given.observed:
+            raise InputError(given.source, f"pod {outside[0]}", "", reason)
+        notes.append(f"{given.source}: placements ignored: {len(outside)}; {outside[0]} {reason}")
+    placed = {pending[key]: cluster.node_index[node] for key, node in given.nodes.items() if key in pending}
+    gone = [
+        i
+        for i in cluster.bound
+        if cluster.pods[i].key in (given.evicted or ()) and not cluster.pods[i].terminating
+    ]
+    if given.observed:
+        served = preemptors(cluster, [*map(Leave, gone), *(Bind(*pair) for pair in placed.items())])
+        gone = [v for v in gone if served[v] is not None]
+        if count := len(served) - len(gone):
+            notes.append(f"{given.source}: pods that are gone without a preemptor count as running: {count}")
+    return placed, frozenset(gone)
+
+
+def _searched(cluster: Cluster, tried: GivenOrder, assignment: Assignment, until: Deadline) -> list[Move]:
+    """Search other orders; empty if none is found."""
+    problem = build_problem(cluster)
+    if not assignment.victims <= {pod for victims in problem.victims for pod in victims.pods}:
+        return []
+    released = tuple(move.claim for move in tried.moves if isinstance(move, Deallocate))
+    return list(Sequencer(problem).order(replace(assignment, deallocated=released), until).moves or ())

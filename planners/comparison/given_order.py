@@ -1,0 +1,117 @@
+"""Find steps that realise given placements."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...framework.dra.index import claim_keys
+from ...framework.rules.budgets import budgets_of
+from ...framework.rules.eviction_limits import spared
+from ...framework.rules.eviction_units import unit_group
+from ...framework.state.moves import Bind, Leave, Mark, Move
+from ...framework.state.state import State
+from ...solver.plans.apply import apply_moves, deallocate, fits
+from ...solver.plans.preemptors import serves
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ...framework.dra.allocation import Allocation
+    from ...framework.index.cluster import Cluster
+
+
+class GivenOrder:
+    """Evicts the victims, then binds pods in the given order and retries rejected ones until none passes.
+
+    Attributes
+    ----------
+    stuck : dict
+        Node by pod for the placements that are not bound yet.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        placed: Mapping[int, int],
+        victims: Collection[int],
+        devices: Mapping[str, Allocation],
+    ) -> None:
+        self._cluster, self._devices = cluster, devices
+        self.state = State.initial(cluster)
+        self.moves = self._evict(self.state, victims)
+        self.stuck = dict(placed)
+        self._bind()
+        if self.stuck:
+            self.moves += self._release(self.state)
+            self._bind()
+
+    def preempt(self, *, running: bool) -> set[int]:
+        """Bind stuck pods by evicting terminating pods, and running ones if allowed; return the victims."""
+        victims: set[int] = set()
+        for pod in sorted(self.stuck, key=lambda i: -self._cluster.pods[i].priority):
+            if pod in self.stuck and (needed := self._victims(pod, victims, running)):
+                victims.update(needed)
+                self.moves += self._evict(self.state, needed) + self._release(self.state)
+                self._try(pod)
+            elif pod in self.stuck:
+                self._try(pod)
+        return victims
+
+    def _victims(self, pod: int, earlier: set[int], running: bool) -> set[int]:
+        """Remove all candidates, then reprieve them in kube-scheduler's order: PDB violations first."""
+        cluster, pods, node = self._cluster, self._cluster.pods, self.stuck[pod]
+        kept = spared(cluster)
+        candidates = [
+            v
+            for v in self.state.pods_on(node)
+            if pods[v].initial_node == node and serves(cluster, pod, v)
+            if pods[v].terminating or (running and (kept is None or not kept[v]))
+        ]
+        candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
+        left: dict[int, int] = {}
+        violating = set()
+        for v in (*earlier, *candidates):
+            for budget in budgets_of(cluster, v):
+                left[budget.index] = left.get(budget.index, budget.allowed) - budget.charges(cluster, v)
+                if left[budget.index] < 0:
+                    violating.add(v)
+        guarded = {
+            v for v in violating if (guard := pods[v].guard) is not None and guard > pods[pod].priority
+        }
+        candidates.sort(key=lambda v: (pods[v].terminating, v not in guarded, v not in violating))
+        groups = {v: unit_group(cluster, v) if cluster.release.whole_groups else None for v in candidates}
+        units = [{v} if group is None else set(group.unit) for v, group in groups.items()]
+
+        def suffice(victims: set[int]) -> bool:
+            state = self.state.copy()
+            self._evict(state, victims)
+            self._release(state)
+            return fits(cluster, state, pod, node, self._devices)
+
+        needed = set[int]().union(*units)
+        if not needed or not suffice(needed):
+            return set()
+        for unit in units:
+            if suffice(needed - unit):
+                needed -= unit
+        return needed
+
+    def _evict(self, state: State, victims: Collection[int]) -> list[Move]:
+        present = sorted(v for v in victims if state.node_of[v] >= 0)
+        moves: list[Move] = [*(Mark(v) for v in present if not state.terminating[v]), *map(Leave, present)]
+        apply_moves(self._cluster, state, moves)
+        return moves
+
+    def _release(self, state: State) -> list[Move]:
+        return deallocate(self._cluster, state, range(len(claim_keys(self._cluster))))
+
+    def _bind(self) -> None:
+        while sum(self._try(pod) for pod in list(self.stuck)):
+            pass
+
+    def _try(self, pod: int) -> bool:
+        if not fits(self._cluster, self.state, pod, self.stuck[pod], self._devices):
+            return False
+        self.moves.append(Bind(pod, self.stuck.pop(pod)))
+        apply_moves(self._cluster, self.state, self.moves[-1:], self._devices)
+        return True

@@ -1,0 +1,121 @@
+"""Schedule the running pods again, and compare today's placement with the best one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ...framework.build import build_cluster
+from ...framework.measures.group_rules import broken_groups
+from ...framework.rules.movable import WITH_NODE, movable
+from ...instances.placements import observed_placements
+from ...models.eviction_limits import EvictionLimits
+from ...models.inputs.placements import Placements
+from ...models.kubernetes.annotations import SAFE_TO_EVICT
+from ...models.lifecycle.leaving import without_pods
+from ...models.moves import MoveOptions
+from ...models.plan import Comparison, Hindsight
+from ...models.progress import ProgressListener, unwatched
+from ...solver.deadline import Deadline
+from ...solver.plans.device_allocations import read_allocations
+from ..disruption.rebalance.api import rebalance
+from ..disruption.rebalance.round import MoveWishes
+from .compare import compare
+from .given_order import GivenOrder
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+    from ...models.kubernetes.pod import Pod
+    from ...models.snapshot import Snapshot
+    from ...solver.options import ProgressCallback, SolveOptions
+
+
+def hindsight(
+    snapshot: Snapshot,
+    selects: Callable[[Pod], bool],
+    moves: MoveOptions,
+    options: SolveOptions,
+    progress: ProgressCallback | None = None,
+    *,
+    watch: ProgressListener = unwatched,
+    waited: float = 0.0,
+) -> Comparison:
+    """Treat the selected movable pods as pending. Other running pods stay, and none is evicted."""
+    until, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
+    running, pods = movable(cluster, moves), cluster.pods
+    selected = {pods[i].key for i in running.pods if selects(pods[i].pod)}
+    reopened, today = _reopened(snapshot, selected)
+    first = replace(options, limits=EvictionLimits(evictions=0), time_limit=max(0.6 * until.remaining, 0.01))
+    found = compare(reopened, first, progress, watch=watch, waited=waited, given=today)
+    best = found.optimal.placed()
+    homes = {
+        pods[i].key: cluster.node_names[pods[i].initial_node]
+        for i in cluster.bound
+        if running.reasons.get(i) not in WITH_NODE
+    }
+    layouts = [homes]
+    if today.nodes.keys() <= best.keys():
+        layouts.append(homes | {key: best[key] for key in today.nodes})
+    if today.nodes and not found.optimal.stats.interrupted:
+        rest = replace(options, time_limit=max(until.remaining, 0.01))
+        packed = rebalance(
+            _free_to_move(snapshot, today.nodes),
+            MoveWishes(goal="free-nodes", options=_ANY),
+            rest,
+            progress,
+            watch=watch,
+        )
+        layouts.append(homes | {move.pod: move.target for move in packed.optimal.moves})
+    result = Hindsight(
+        rescheduled=tuple(today.nodes),
+        admitted=tuple(sorted(best.keys() - today.nodes.keys())),
+        displaced=tuple(sorted(today.nodes.keys() - best.keys())),
+        nodes_used=len(set(homes.values())),
+        nodes_sufficient=min(len(set(layout.values())) for layout in layouts),
+    )
+    notes = [] if selected else ["no movable running pod is selected, so none is rescheduled"]
+    if fixed := sorted(selected - today.nodes.keys()):
+        notes.append(
+            f"pods kept in place because their node would reject them: {len(fixed)}, such as {fixed[0]}"
+        )
+    return found.model_copy(update={"hindsight": result, "notes": (*found.notes, *notes)})
+
+
+_ANY = MoveOptions(delete_emptydir_data=True, ignore_host_path=True)
+
+
+def _reopened(snapshot: Snapshot, selected: Collection[str]) -> tuple[Snapshot, Placements]:
+    """Make pods pending, except those that could not return to their node, such as on a cordoned one."""
+    keys, retried = set(selected), False
+    while keys:
+        reopened = without_pods(snapshot, (), keys)
+        today, cluster = observed_placements(reopened, snapshot), build_cluster(reopened)
+        pending, pods = set(cluster.pending), cluster.pods
+        placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in today.nodes.items()}
+        stuck = placed.keys() - pending or set(
+            GivenOrder(cluster, placed, (), read_allocations(cluster, today.allocations)).stuck
+        )
+        stuck = stuck or {
+            i for group in broken_groups(cluster, placed, frozenset()) for i in group.pending if i in placed
+        }
+        if not stuck:
+            return reopened, replace(today, source="today's placement", evicted=frozenset())
+        # Fixing one replica can block the next, so fix whole workloads from the second attempt on.
+        labels = {pods[i].label_cls for i in stuck if retried}
+        keys -= {pods[i].key for i in placed if i in stuck or pods[i].label_cls in labels}
+        retried = True
+    return snapshot, Placements("today's placement", {})
+
+
+def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
+    """Return the running pods without PodDisruptionBudgets, and with only these pods movable."""
+
+    def marked(pod: Pod) -> Pod:
+        annotations = {} if pod.key in keys else {**pod.metadata.annotations, SAFE_TO_EVICT: "false"}
+        return pod.model_copy(
+            update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})}
+        )
+
+    pods = tuple(marked(pod) for pod in snapshot.pods if pod.spec.node_name)
+    return replace(snapshot, pods=pods, pod_disruption_budgets=())

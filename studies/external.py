@@ -1,0 +1,120 @@
+"""Run a user's scheduler on a round, in a process of its own with a timeout (docs/schedulers.md)."""
+
+from __future__ import annotations
+
+import os
+import pickle
+import shlex
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Final
+
+from ..instances.placements import parse_placements
+from ..instances.writing import snapshot_json
+from ..models.errors import KubestowError
+from ..models.snapshot import Snapshot
+from ..solver.deadline import Deadline
+from ..solver.decomposition.shipping import pack
+from .origins import digest_of
+
+if TYPE_CHECKING:
+    from ..models.inputs.placements import Placements
+    from ..models.plan import Plan
+
+SchedulerFunction = Callable[[Snapshot], Mapping[str, str | None]]
+PYTHON: Final = "python:"
+_MOST_OUTPUT: Final = 1 << 30
+
+
+@dataclass(frozen=True)
+class ExternalScheduler:
+    """A command, or a Python function that is pickled or named as `MODULE:FUNCTION`.
+
+    It runs in `folder` if that exists on the worker.
+    """
+
+    name: str
+    timeout: float
+    folder: str
+    command: tuple[str, ...] = ()
+    function: bytes | str = ""
+
+    @classmethod
+    def of(
+        cls,
+        scheduler: str | Sequence[str] | SchedulerFunction,
+        timeout: float,
+        name: str = "given",
+        folder: str = ".",
+    ) -> ExternalScheduler:
+        """Read a command line, its arguments, `python:MODULE:FUNCTION`, or a callable."""
+        if not isinstance(timeout, int | float) or not timeout > 0:
+            raise KubestowError(f"scheduler timeout: must be a positive number of seconds, not {timeout!r}")
+        folder = os.path.abspath(folder)
+        if callable(scheduler):
+            return cls(name, timeout, folder, function=pack(scheduler))
+        if isinstance(scheduler, str) and scheduler.startswith(PYTHON):
+            return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON))
+        try:
+            command = tuple(shlex.split(scheduler) if isinstance(scheduler, str) else map(str, scheduler))
+        except (TypeError, ValueError) as error:
+            raise KubestowError(f"scheduler: {scheduler!r} is not a command: {error}") from None
+        if not command:
+            raise KubestowError("scheduler: the command is empty; name a program")
+        return cls(name, timeout, folder, command)
+
+    def digest(self) -> str:
+        """Hash the files that the command or the function's name refers to."""
+        module = self.function.partition(":")[0] if isinstance(self.function, str) else ""
+        words = self.command or (f"{module.replace('.', '/')}.py",)
+        paths = (Path(self.folder, word) for word in words)
+        return digest_of(("", p.read_bytes()) for p in paths if os.path.isfile(p) and os.access(p, os.R_OK))
+
+    def place(self, snapshot: Snapshot) -> Placements | Plan:
+        """Return the scheduler's decisions; raise KubestowError if it fails, times out or prints none."""
+        source = f"scheduler {self.name}"
+        with TemporaryDirectory(prefix="kubestow-") as scratch:
+            instance, output, log = (Path(scratch, name) for name in ("instance.json", "output", "log"))
+            if self.command:
+                instance.write_bytes(snapshot_json(snapshot))
+                command = [word.replace("{instance}", str(instance)) for word in self.command]
+            else:
+                instance.write_bytes(pickle.dumps((sys.path, self.function, pack(snapshot))))
+                command = [sys.executable, "-P", "-m", f"{__package__}.external_function"]
+            try:
+                failure = self._run(command, instance, output, log)
+            except (OSError, ValueError) as error:
+                raise KubestowError(f"{source}: cannot be started: {error}") from None
+            if failure:
+                with log.open("rb") as file:
+                    file.seek(max(0, log.stat().st_size - 400))
+                    last = file.read().decode(errors="replace").strip().splitlines()[-1:]
+                raise KubestowError(": ".join([source, failure, *last]))
+            return parse_placements(snapshot, source, [(source, output.read_bytes())])
+
+    def _run(self, command: Sequence[str], instance: Path, output: Path, log: Path) -> str:
+        """Run a command and end its child processes; return the reason if it failed."""
+        until, folder = Deadline.after(self.timeout), self.folder if os.path.isdir(self.folder) else None
+        with instance.open("rb") as stdin, output.open("wb") as stdout, log.open("wb") as stderr:
+            process = subprocess.Popen(
+                command, stdin=stdin, stdout=stdout, stderr=stderr, cwd=folder, start_new_session=True
+            )
+        try:
+            while not until.expired:
+                if output.stat().st_size + log.stat().st_size > _MOST_OUTPUT:
+                    return "printed more than 1 GiB"
+                with suppress(subprocess.TimeoutExpired):
+                    return f"exited with code {code}" if (code := process.wait(0.05)) else ""
+            return f"timed out after {self.timeout:g} s"
+        finally:
+            if hasattr(os, "killpg"):
+                with suppress(OSError):
+                    os.killpg(process.pid, signal.SIGKILL)
+            process.kill()
+            process.wait()

@@ -1,0 +1,134 @@
+"""Placements of other schedulers, and today's placement."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import kubestow as ks
+from kubestow.cli import main
+from kubestow.instances import catalogue
+from kubestow.instances.manifests import parse_snapshot
+from kubestow.instances.placements import named_placements
+from kubestow.instances.writing import snapshot_json
+from kubestow.planners.comparison.compare import regressions
+from kubestow.planners.comparison.given import score_given
+from kubestow.planners.comparison.round_measures import measured
+from kubestow.solver.options import SolveOptions
+
+NODES = [ks.node(name, cpu="2") for name in "ab"]
+P, Q = (ks.pod(name).req(cpu="1").label(app=name).owned() for name in "pq")
+BIG = ks.pod("z").req(cpu="2")
+BEFORE, AFTER = ks.cluster(NODES, P, Q, BIG), ks.cluster(NODES, P.on("a"), Q.on("b"), BIG)
+BINDING = "---\n{apiVersion: v1, kind: Binding, metadata: {name: %s}, target: {name: %s}}\n"
+
+
+@pytest.fixture
+def compare(tmp_path):
+    def run(cluster, *words, stdin=None):
+        (tmp_path / "c.yaml").write_text(cluster.to_manifest())
+        return CliRunner().invoke(main, ["compare", str(tmp_path / "c.yaml"), "--workers=1", *words], stdin)
+
+    return run
+
+
+@pytest.mark.parametrize("name", catalogue.names())
+def test_greedys_placements_get_greedys_tiers(name):
+    snapshot = ks.load(name).snapshot
+    plan = ks.greedy(parse_snapshot([("written", snapshot_json(snapshot))], name=name)).plan
+    assert plan.steps == ks.greedy(snapshot).plan.steps
+    placed, victims = sorted(plan.placed().items()), [(e.pod, None) for e in plan.evictions]
+    for given in (plan, *(named_placements(snapshot, "csv", rows) for rows in (placed + victims, placed))):
+        assert score_given(snapshot, given, SolveOptions()).plan.tiers == plan.tiers
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "pod,node\ndefault/p,a\nq,b\nz,\n",
+        '"Node";"Pod"\r\na;p\r\nb;q\r\n'.encode("utf-16"),
+        BINDING % ("p", "a") + BINDING % ("q", "b"),
+        AFTER.to_manifest(),
+        json.dumps(ks.greedy(BEFORE).to_dict()),
+    ],
+    ids=["csv", "spreadsheet", "bindings", "dump", "plan"],
+)
+def test_formats(compare, content):
+    document = json.loads(compare(BEFORE, "--placements=-", "-ojson", stdin=content).stdout)
+    assert [document[plan]["tiers"][0]["value"] for plan in ("given", "optimal")] == [2, 3]
+    assert ks.check(document, BEFORE).holds
+    document["given"]["tiers"][0]["value"] = 3
+    assert not ks.check(document, BEFORE).holds
+
+
+@pytest.mark.parametrize(
+    "rows, code, message",
+    [
+        ("p,a", 0, "behind the optimum in scheduled[priority=0]: 1 against 3"),
+        ("p,a\nz,a", 1, "binds default/z to a: NodeResourcesFit: Insufficient cpu"),
+        ("p,c", 2, "'c' is not a node"),
+        ("x,a", 2, "pod 'x': is not in"),
+        ("p,a\np,b", 2, "two different values"),
+    ],
+)
+def test_verdicts(compare, rows, code, message):
+    result = compare(BEFORE, "--placements=-", stdin=f"pod,node\n{rows}\n")
+    assert (result.exit_code, message in result.output) == (code, True), result.output
+
+
+def test_another_order_is_found():
+    cluster = ks.cluster(NODES, P.named("plain"), P.spread("kubernetes.io/hostname"))
+    given = ks.compare(cluster, placements={"plain": "a", "p": "a"}, workers=1).given
+    assert [step.bind for step in given.plan.steps] == ["default/p", "default/plain"]
+
+
+def test_half_a_gang_is_rejected():
+    cluster = ks.cluster(NODES, ks.group("g", gang=2), P.member("g"), Q.member("g"))
+    with pytest.raises(ks.KubestowError, match="default/g"):
+        ks.compare(cluster, placements={"p": "a"})
+
+
+def test_a_missing_pod_is_a_victim_only_with_a_preemptor():
+    before = ks.cluster(NODES, P.on("a"), Q.on("b"), BIG.priority(9))
+    result = ks.compare(before, placements=ks.cluster(NODES, BIG.on("a")), workers=1)
+    assert [e.pod for e in result.given.plan.evictions] == ["default/p"]
+    assert "count as running: 1" in result.notes[-1]
+
+
+def test_hindsight(compare):
+    assert "compare --reschedule" in compare(AFTER).stdout
+    assert "1 pending pod could run: default/z" in compare(AFTER, "--reschedule").stdout
+    daemons = [ks.pod(f"d{n}").owned("DaemonSet/d").on(n) for n in "ab"]
+    cluster = ks.cluster(NODES, daemons, P.on("a"), Q.on("b"), BIG)
+    document = json.loads(compare(cluster, "--reschedule", "-lapp=q", "-ojson").stdout)
+    assert document["hindsight"] == {
+        "rescheduled": ["default/q"],
+        "admitted": ["default/z"],
+        "displaced": [],
+        "nodesUsed": 2,
+        "nodesSufficient": 1,
+    }
+    assert ks.check(document, cluster).holds
+    assert measured(AFTER.snapshot, SolveOptions(workers=1)).admitted_by_moves == 1
+
+
+def test_a_pod_on_a_cordoned_node_stays():
+    cluster = ks.cluster(NODES[0].cordoned(), NODES[1], P.on("a"), Q.on("b"))
+    assert ks.compare(cluster, reschedule=True, workers=1).given.placed == {"default/q": "b"}
+
+
+@pytest.mark.parametrize("cpu, worse", [("1", 0), ("2", 2), ("5", 2)])
+def test_a_regression_is_seen_when_the_priority_changes(cpu, worse):
+    before, after = (
+        ks.compare(ks.cluster(NODES, pods.times(4)), workers=1).comparison
+        for pods in (P, P.req(cpu=cpu).priority(9))
+    )
+    assert len(regressions(before, after)) == worse
+
+
+def test_the_documented_score_plugin():
+    page, names = (Path(ks.__file__).parent / "docs/schedulers.md").read_text(), {}
+    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
+    assert len(ks.greedy(names["cluster"]).placed) == 2  # unregistered after the block

@@ -1,0 +1,99 @@
+"""External schedulers, and what a study writes about users' input."""
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import kubestow as ks
+from kubestow.cli import main
+from kubestow.models.csv_cells import cell, text_of
+
+CLUSTER = ks.cluster(ks.node("a", cpu="2"), ks.pod("p"), ks.pod("q"))
+
+
+def run(*words):
+    return CliRunner().invoke(main, words)
+
+
+def study(text, *words):
+    Path("study.yaml").write_text(text)
+    return run("study", "study.yaml", "--into=out", "--rows=csv", "--workers=1", *words)
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("c.yaml").write_text(CLUSTER.to_manifest())
+    Path("one.csv").write_text("pod,node\np,a\n")
+
+
+def test_a_function_may_print():
+    def schedule(snapshot):
+        print("thinking")
+        return {snapshot.pods[0].key: "a"}
+
+    result = ks.Study([CLUSTER], scheduler=schedule, workers=1).run()
+    assert result.study.instances[0].tiers[0].given == 1
+    assert "The given scheduler" in str(result)
+
+
+@pytest.mark.parametrize(
+    "command, timeout, error",
+    [
+        ("sleep 600", 0.05, "timed out after 0.05 s"),
+        ("sh -c 'echo broken >&2; exit 3'", 60, "code 3: broken"),
+        ("./missing", 60, "cannot be started"),
+        ("true", 60, "is empty"),
+    ],
+)
+def test_a_failure_is_a_row(command, timeout, error):
+    [row] = ks.Study([CLUSTER], scheduler=command, scheduler_timeout=timeout).run().study.instances
+    assert error in row.error
+
+
+def test_a_study_file_scores_each_scheduler():
+    own = "{name: '=a_$1_b_$2', command: cat one.csv}, {name: idle, command: [cat, '{instance}']}"
+    assert study(f"{{instances: [c.yaml], schedulers: [optimal, greedy, {own}]}}").exit_code == 0
+    gaps = [(g.scheduler, g.mean, g.low) for g in ks.Study.load("out").statistics.gaps if g.largest]
+    assert gaps == [("=a_$1_b_$2", 1, None), ("idle", 2, None)]
+    assert run("study-report", "out").stdout.startswith("out: greedy is behind the best plan in 0 of 1 round")
+    assert ",'=a_" in run("study-report", "out", "-ocsv", "--plot=g.svg", "--figure=gaps").stdout
+
+
+def test_regress_tracks_a_scheduler():
+    assert run("regress", "init", "suite", "c.yaml", "--scheduler=cat one.csv").exit_code == 0
+    assert run("regress", "run", "suite", "--update").exit_code == 0
+    assert run("regress", "check", "suite", "--scheduler=cat one.csv").exit_code == 0
+    assert "does not pass: 1 worse" in run("regress", "check", "suite", "--scheduler=echo pod,node").stderr
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "{instances: [c.yaml], seeds: 1000000000}",
+        "{instances: [{generate: packing, seeds: 999}], seeds: 999}",
+        "{instances: [{generate: packing, with: {nodes: 100000, pods_per_node: 1000}}]}",
+        "{instances: [c.yaml], schedulers: [{name: greedy, command: x}]}",
+    ],
+)
+def test_refusals(text):
+    result = study(text)
+    assert (result.exit_code, result.stderr.count("\n"), Path("out").exists()) == (2, 1, False)
+
+
+def test_another_version_continues_on_request():
+    text = "{instances: [{generate: packing, seeds: %d, with: {utilisation: 0.9}}], schedulers: [greedy]}"
+    study(text % 1)
+    for file in (Path("out/study.json"), *Path("out/runs").iterdir()):
+        file.write_text(file.read_text().replace(f'"{ks.__version__}"', '"0.1.0"'))
+    assert "--resume" in study(text % 2).stderr
+    assert json.loads(study(text % 2, "--resume", "-ojson").stdout)["now"] == 1
+    assert ks.Study.load("out").statistics.versions["kubestow"] == f"0.1.0, {ks.__version__}"
+
+
+@pytest.mark.parametrize("text", ["=1", "'=1", "'a", " @a", "-", "\tx", "a"])
+def test_cells_read_back(text):
+    assert text_of(cell(text)) == text
+    assert cell(text)[0] in "'a"

@@ -1,0 +1,89 @@
+"""Workers that share neither memory nor files with the study."""
+
+import multiprocessing
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import kubestow as ks
+from kubestow.encoders.family import Family
+from kubestow.framework.plugins.base import StaticFilter
+from kubestow.solver.decomposition.shipping import pack
+from kubestow.solver.options import SolveOptions
+from kubestow.studies.pace import Pace
+from kubestow.studies.session import run_study
+
+CLUSTER = ks.cluster([ks.node(name, cpu="1") for name in "abc"], ks.pod("p").req(cpu="1").times(3))
+
+
+@pytest.fixture
+def first_node_closed():
+    class Closed(StaticFilter):
+        name = "Closed"
+
+        def verdicts(self, i):
+            return (np.arange(self.cluster.n_nodes) == 0).astype(np.uint8)
+
+        def reasons(self, fork, verdict):
+            return ("node(s) were closed",)
+
+    with ks.constraint(Closed, Family("Closed", lambda problem: False, lambda ctx: None)):
+        yield
+
+
+@pytest.fixture
+def dask(tmp_path):
+    """Start Dask processes on the loopback interface, in another folder."""
+    (tmp_path / "elsewhere").mkdir()
+    started = []
+
+    def start(ready, *words):
+        local = ["--host=127.0.0.1", "--no-dashboard", "--dashboard-address=127.0.0.1:0"]
+        command = [sys.executable, "-m", "dask", *words, *local]
+        started.append(
+            subprocess.Popen(command, cwd=tmp_path / "elsewhere", stderr=subprocess.PIPE, text=True)
+        )
+        return started[-1], next(line for line in started[-1].stderr if ready in line).split()[-1]
+
+    yield start
+    for process in started:
+        process.kill()
+        process.communicate()
+
+
+@pytest.mark.slow
+def test_a_constraint_holds_in_a_spawned_process(first_node_closed, monkeypatch):
+    spawn = multiprocessing.get_context("spawn")
+    monkeypatch.setattr(multiprocessing, "get_context", lambda method: spawn)
+    tier = ks.Study([CLUSTER], workers=1).run().study.instances[0].tiers[0]
+    assert (tier.optimal, tier.greedy) == (2, 2)
+
+
+@pytest.mark.slow
+def test_a_study_outlives_its_workers_and_edits(first_node_closed, dask, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("c.yaml").write_text(CLUSTER.to_manifest())
+    Path("v.yaml").write_text("changes: [{cordon: b}]")
+    Path("s.yaml").write_text("{instances: [c.yaml], variants: [{name: v, changes: [v.yaml]}]}")
+    _, address = dask("Scheduler at", "scheduler", "--port=0")
+    worker = ("Registered to", "worker", address, "--nthreads=1", "--no-nanny", "--local-directory=.")
+    first, _ = dask(*worker)
+
+    class Disturbing(Pace):
+        def finished(self, run, solved):
+            if run.scheduler == "optimal":
+                Path("v.yaml").write_text("changes: [{cordon: a}]")
+                first.kill()
+                dask(*worker)
+
+    run_study("s.yaml", "out", SolveOptions(engine="dask", dask=address), Disturbing(), form="csv")
+    assert [row.value for row in ks.Study.load("out").folder.of_plan() if not row.number] == [1, 1]
+
+
+def test_what_cannot_be_sent_is_refused():
+    with pytest.raises(ks.KubestowError, match="cannot be sent to a worker"):
+        pack(threading.Lock())
