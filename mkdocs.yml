@@ -46,6 +46,7 @@ nav:
       - tutorials/many-rounds.ipynb
   - Concepts:
       - model.md
+      - objectives.md
       - proof.md
       - groups.md
       - dra.md

@@ -254,3 +254,11 @@ def cluster_from(instance: Instance) -> Cluster:
 def snapshot_from(instance: Instance) -> Snapshot:
     """Return the snapshot of an instance."""
     return cluster_from(instance).snapshot
+
+
+def weighted(cluster: Cluster, weight_by: str | None) -> Cluster:
+    """Return a cluster whose placed pods are weighted (docs/objectives.md); None changes nothing."""
+    if weight_by is None:
+        return cluster
+    text("weight_by", weight_by)
+    return Cluster(replace(cluster.snapshot, weight_by="" if weight_by == "pods" else weight_by))

@@ -14,7 +14,7 @@ from ..solver.failures import collected
 from .arguments import text, whole
 from .builders.pods import PodBuilder
 from .checks import stored
-from .clusters import Cluster, Instance, cluster_from, release
+from .clusters import Cluster, Instance, cluster_from, release, weighted
 from .notes import noted, noted_dict
 from .observer import hooks, observer
 from .results import Answer, Compared, Fitted, Solution, Traced, Upgraded
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 def solve(
     instance: Instance,
     *,
+    weight_by: str | None = None,
     topology: bool | str = False,
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
@@ -42,6 +43,8 @@ def solve(
     Parameters
     ----------
     instance : Cluster, Snapshot, str or Path
+    weight_by : str, optional
+        Maximise the weight of placed pods before their number: a resource, `annotation:KEY` or `gangs`.
     topology : bool or str
         Also group pods and devices by topology domain. A string names the node label to group by.
     progress : callable, optional
@@ -57,13 +60,14 @@ def solve(
     """
     from ..solver.api import solve_round
 
-    options, cluster = search_options(search, one_round=True), cluster_from(instance)
+    options, cluster = search_options(search, one_round=True), weighted(cluster_from(instance), weight_by)
     return _solution(cluster, solve_round(cluster.snapshot, options, progress, **hooks(progress)), topology)
 
 
 def greedy(
     instance: Instance,
     *,
+    weight_by: str | None = None,
     prefer: str = "none",
     limits: EvictionLimits | None = None,
     topology: bool | str = False,
@@ -72,7 +76,7 @@ def greedy(
     """Return what kube-scheduler does, run until nothing changes; arguments as in `solve`."""
     from ..solver.api import solve_greedy_round
 
-    options, cluster = search_options({"prefer": prefer}), cluster_from(instance)
+    options, cluster = search_options({"prefer": prefer}), weighted(cluster_from(instance), weight_by)
     solved = solve_greedy_round(_limited(cluster, limits), options.prefer, **hooks(progress))
     return _solution(cluster, solved, topology)
 
@@ -98,6 +102,7 @@ def compare(
     instance: Instance,
     *,
     against: None = None,
+    weight_by: str | None = None,
     placements: str | Path | Mapping[str, str | None] | Cluster | Solution | None = None,
     reschedule: bool | str | Callable[[Pod], bool] = False,
     moves: MoveOptions | None = None,
@@ -113,6 +118,7 @@ def compare(
     instance: Instance,
     *,
     against: str | None = None,
+    weight_by: str | None = None,
     placements: str | Path | Mapping[str, str | None] | Cluster | Solution | None = None,
     reschedule: bool | str | Callable[[Pod], bool] = False,
     moves: MoveOptions | None = None,
@@ -136,7 +142,7 @@ def compare(
     from ..planners.comparison.hindsight import hindsight
     from ..planners.comparison.upgrade import upgrade
 
-    options, cluster = search_options(search, one_round=True), cluster_from(instance)
+    options, cluster = search_options(search, one_round=True), weighted(cluster_from(instance), weight_by)
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     if reschedule:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Unpack
 
 from ..models.errors import KubestowError
 from .arguments import listed
-from .clusters import Cluster, cluster_from
+from .clusters import Cluster, cluster_from, weighted
 from .notes import noted
 from .results import Studied, StudiedFolder
 from .search import Search, search_options
@@ -31,7 +31,7 @@ class Study:
         A third scheduler to score: a command, or a function from a Snapshot to the node of each pod.
     scheduler_timeout : float
         Its seconds for each instance.
-    **search
+    weight_by, **search
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
 
@@ -39,6 +39,7 @@ class Study:
         self,
         instances: Iterable[Instance],
         *,
+        weight_by: str | None = None,
         scheduler: str | Sequence[str] | SchedulerFunction | None = None,
         scheduler_timeout: float = 60.0,
         **search: Unpack[Search],
@@ -46,6 +47,7 @@ class Study:
         from ..studies.external import ExternalScheduler
 
         listed("instances", instances)
+        self.weight_by = weight_by
         self.instances = tuple(instances)
         self.options = search_options(search, one_round=True)
         self.scheduler = None if scheduler is None else ExternalScheduler.of(scheduler, scheduler_timeout)
@@ -73,7 +75,7 @@ class Study:
         rows: list[Cluster | StudiedInstance] = []
         for instance in self.instances:
             try:
-                rows.append(cluster_from(instance))
+                rows.append(weighted(cluster_from(instance), self.weight_by))
             except KubestowError as error:
                 rows.append(StudiedInstance.failed(str(instance), str(error)))
         return run_study(rows, self.options, watch, scheduler=self.scheduler)

@@ -18,6 +18,7 @@ from .inputs import (
     refuse_twice,
     search_options,
     several_instances,
+    weight_option,
     work_limit_option,
 )
 from .live import live_options
@@ -77,6 +78,7 @@ Examples:
 )
 @move_options
 @printing("wide", "name", "json", "yaml", names="the pods that differ", pods=True)
+@weight_option
 @search_options
 @work_limit_option
 @live_options
@@ -131,6 +133,10 @@ def compare(
         if earlier is not None and _base(earlier.optimal.instance) != _base(cluster.name):
             compared = f"{fail_on_regression} compares {earlier.optimal.instance}, not {cluster.name}"
             raise click.UsageError(f"--fail-on-regression: {compared}")
+        if earlier is not None and earlier.optimal.weight_by != cluster.snapshot.weight_by:
+            raise click.UsageError(
+                f"{fail_on_regression} requires --weight-by {earlier.optimal.weight_by or 'pods'}"
+            )
         view = printing.view_of(cluster.snapshot)
         result = rounds.compare(
             cluster,

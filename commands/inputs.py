@@ -208,6 +208,12 @@ prefer_option = click.option(
     show_default=True,
     help="What to prefer among plans that are equal in all else.",
 )
+weight_option = click.option(
+    "--weight-by",
+    metavar="WHAT",
+    help="Weight placed pods by a resource, by annotation:KEY, or count gangs.  [default: pods]",
+)
+
 search_options = options(
     effort_options,
     prefer_option,
@@ -265,7 +271,7 @@ class Loaded(NamedTuple):
 
 def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
     """Load each instance in turn and write its notes to stderr."""
-    from ..api.clusters import live, load
+    from ..api.clusters import live, load, weighted
 
     how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
     for name in instance_names(arguments, choices):
@@ -282,7 +288,7 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[L
                 cluster = load(name, **how, watch=progress.watch)
         tell(cluster.name, cluster.notes)
         tell_read(cluster.snapshot)
-        yield Loaded(cluster, time.monotonic() - start)
+        yield Loaded(weighted(cluster, choices.get("weight_by")), time.monotonic() - start)
 
 
 def _openb(files: Sequence[str], choices: Mapping[str, Any], watch: ProgressListener) -> Cluster:

@@ -199,8 +199,8 @@ def _solved(
     if snapshot is None:
         return None
     with progress_told() as progress:
-        limits = EvictionLimits.of(next(iter(rounds.plans.values())))
-        snapshot = replace(snapshot, limits=limits)
+        first = next(iter(rounds.plans.values()))
+        snapshot = replace(snapshot, limits=EvictionLimits.of(first), weight_by=first.weight_by)
         cluster = None if rounds.upgrade else build_cluster(snapshot, progress.watch)
         try:
             return {

@@ -15,6 +15,7 @@ from .inputs import (
     search_keywords,
     search_options,
     several_instances,
+    weight_option,
     work_limit_option,
 )
 from .live import live_options
@@ -62,6 +63,7 @@ Examples:
     help="The node label whose values are the racks.  [default: what pod groups name, else zones]",
 )
 @printing("wide", "name", "json", "yaml", names="the pods that are left out", pods=True)
+@weight_option
 @search_options
 @work_limit_option
 @live_options

@@ -23,6 +23,7 @@ from .inputs import (
     search_of,
     search_options,
     stdin_once,
+    weight_option,
     work_limit_option,
 )
 from .live import live_options, refuse_stray
@@ -62,6 +63,7 @@ Examples:
 @scheduler_options
 @printing("wide", "csv", "json")
 @live_options
+@weight_option
 @search_options
 @work_limit_option
 @input_options

@@ -10,6 +10,7 @@ import numpy as np
 from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import offered, requested
 from ..framework.index.signature import signature
+from ..framework.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import wanted_room
 from ..framework.rules.budgets import budgets, budgets_of
 from ..framework.rules.eviction_limits import spared
@@ -85,9 +86,10 @@ def _apart(
 ) -> Callable[[int], Hashable]:
     """Keep pods that the round is asked about, and those that are kept, out of the classes of others."""
     distinct = {} if mobility is None else mobility.distinctions
-    if not (cluster.asked or cluster.kept or distinct):
+    weights = weights_of(cluster).of_pod
+    if not (cluster.asked or cluster.kept or distinct or weights):
         return alike
-    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), alike(i))
+    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), weights.get(i), alike(i))
 
 
 def _alike(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:

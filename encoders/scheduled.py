@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..framework.measures.weights import placed_weight, weights_of
 from ..framework.vocabulary import names
 from ..models import tiers
 from .family import Family
@@ -15,7 +16,7 @@ from .terms import Terms
 
 if TYPE_CHECKING:
     from .context import Context
-    from .problem import Problem
+    from .problem import PodClass, Problem
 
 name = names.PRIORITY_SORT
 
@@ -35,7 +36,25 @@ def encode(ctx: Context) -> None:
     for level in ctx.problem.levels:
         classes = [c for c in ctx.problem.classes if c.priority == level]
         most = sum(min(c.size, int(c.limit.sum())) for c in classes)
+        if ctx.problem.cluster.snapshot.weight_by:
+            _weight(ctx, tiers.weight(level), classes)
         ctx.goal(tiers.scheduled(level), "max", ctx.placed(classes), most=most)
+
+
+def _weight(ctx: Context, tier: str, classes: list[PodClass]) -> None:
+    cluster, terms = ctx.problem.cluster, Terms()
+    weights = weights_of(cluster)
+    for cls in classes:
+        if weights.of_pod[cls.pod]:
+            terms.extend(ctx.placed([cls]), weights.of_pod[cls.pod])
+    for gang in weights.gangs:
+        if gang.tier == tier:
+            placed = ctx.placed(c for c in ctx.problem.classes if c.pod in gang.members).expression()
+            started = ctx.model.new_bool_var(f"counted[{cluster.pods[gang.members[0]].key}]")
+            ctx.model.add(placed >= gang.needed * started)
+            ctx.model.add(placed <= len(gang.members) * started)
+            terms.add(started, 1)
+    ctx.goal(tier, "max", terms, most=placed_weight(cluster, cluster.pending)[tier])
 
 
 def _asked(ctx: Context) -> None:

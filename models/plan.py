@@ -183,12 +183,13 @@ class Plan(DocumentModel):
     fallbacks: tuple[Fallback, ...] = ()
     unschedulable: tuple[Unschedulable, ...] = ()
     limits: Limits | None = None
+    weight_by: str = ""
     stats: Stats
     objects: PlanObjects | None = None
     unmet_soft_constraints: UnmetSoftConstraints | None = None
     preconditions: tuple[NodePrecondition, ...] = ()
 
-    omitted_if_empty = ("limits", "preconditions", "unmet_soft_constraints")
+    omitted_if_empty = ("limits", "weight_by", "preconditions", "unmet_soft_constraints")
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""

@@ -61,6 +61,8 @@ class Snapshot:
         Whose kube-scheduler is rebuilt.
     limits : EvictionLimits
         What a round may evict at most, for both schedulers.
+    weight_by : str
+        What placed pods are weighted by: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
     ignored : mapping
         Kinds that were read but are not known, with how many objects of each.
     notes : tuple of str
@@ -85,6 +87,7 @@ class Snapshot:
     notes: tuple[str, ...] = ()
     asked: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
+    weight_by: str = ""
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
 
     nodes: tuple[Node, ...] = ()

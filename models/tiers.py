@@ -28,6 +28,11 @@ MOVED_MEMORY = "movedMemory"
 PREFERENCES = ("none", SCORES, "pack", "spread")
 
 
+def weight(priority: int) -> str:
+    """Weight of the placed pods of this priority (max); only with `Snapshot.weight_by`."""
+    return f"weight[priority={priority}]"
+
+
 def scheduled(priority: int) -> str:
     """Pods of this priority placed (max)."""
     return f"scheduled[priority={priority}]"
@@ -43,7 +48,7 @@ def evicted(priority: int, victim: int) -> str:
     return f"evicted[priority={priority},victim={victim}]"
 
 
-OF_LEVEL = re.compile(r"(scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
+OF_LEVEL = re.compile(r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
 """The name of a tier about pods of one priority: its kind, the priority, and the victims' for evictions."""
 
 _MOST = (KEPT, ASKED, SCORES, FREE_NODES)
@@ -63,12 +68,12 @@ _LEAST = (
 def sense_of(name: str) -> Literal["max", "min"] | None:
     """Return whether more or less of a tier is better; None for one that is not known."""
     match = OF_LEVEL.fullmatch(name)
-    if name in _MOST or (match is not None and match[1] == "scheduled"):
+    if name in _MOST or (match is not None and match[1] in ("weight", "scheduled")):
         return "max"
     return "min" if name in _LEAST or match is not None else None
 
 
-_WITHIN = ("scheduled", "violations", "evicted")
+_WITHIN = ("weight", "scheduled", "violations", "evicted")
 
 
 def importance(name: str) -> tuple[int, int, int, int]:

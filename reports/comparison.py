@@ -59,6 +59,9 @@ def why_it_matters(comparison: Comparison) -> str:
     if match is None:
         return _other(tier)
     kind, priority, victim = match.groups()
+    if kind == "weight":
+        what = f"{comparison.optimal.weight_by} at priority {priority}"
+        return f"Weighted by {what}, greedy places {tier.greedy}; {tier.optimal} is possible."
     if kind == "scheduled":
         stranded = [p.pod for p in comparison.pods if p.greedy is None and p.optimal is not None]
         pods = f": {listed(stranded)}" if len(stranded) == tier.optimal - tier.greedy else ""

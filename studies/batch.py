@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 from ..models.errors import KubestowError, is_interrupt
 from ..models.results.study import StudiedInstance, StudiedTier, Study
 from ..models.snapshot import Snapshot
-from ..planners.comparison.compare import compare
-from ..solver.api import load_solver
+from ..planners.comparison.compare import compare, compared
+from ..solver.api import load_solver, solve_both
 from ..solver.decomposition.base import Lost
 from ..solver.decomposition.engine import engine_for
 
@@ -98,7 +98,10 @@ def _solve(
     """Solve one instance; the function that engines run."""
     load_solver()  # on a worker of Dask's it would take of the first instance's time
     try:
-        comparison = compare(snapshot, options, given=scheduler.place(snapshot) if scheduler else None)
+        if scheduler is None:
+            comparison = compared(*solve_both(snapshot, options))
+        else:
+            comparison = compare(snapshot, options, given=scheduler.place(snapshot))
     except KubestowError as error:
         return StudiedInstance.failed(snapshot.name, str(error))
     except Exception as error:

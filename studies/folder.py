@@ -73,6 +73,13 @@ class StudyFolder:
         return dict(self._known["versions"])
 
     @property
+    def weights(self) -> dict[str, str]:
+        """What each variant weights placed pods by."""
+        return {
+            each["name"]: each.get("weightBy", "pods") for each in self._known["study"].get("variants", ())
+        }
+
+    @property
     def _known(self) -> dict[str, Any]:
         assert self.manifest is not None
         return self.manifest

@@ -134,12 +134,14 @@ def _run(
         "instance": instance.definition(),
         "family": instance.family,
         "scheduler": scheduler,
-        "variant": variant.model_dump(mode="json", exclude={"time_limit"}),
+        "variant": variant.model_dump(mode="json", exclude={"time_limit", "weight_by"}),
         "files": conditions.digests,
         "seed": seed,
         "timeLimit": limit,
         "threads": study.threads,
     }
+    if variant.weight_by != "pods":  # ids without it are those of earlier releases
+        definition["weightBy"] = variant.weight_by
     if external is not None:
         definition["external"] = [external.written.model_dump(), external.digest]
     if study.work_limit is not None:

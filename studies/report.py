@@ -46,7 +46,7 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
         seed=how.seed,
         shares=shares(answers),
         gaps=gaps(answers, how),
-        contests=contests(results),
+        contests=contests(results, folder.weights),
         survival=survival(results),
         profiles=profiles(results),
     )

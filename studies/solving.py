@@ -53,6 +53,8 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
         raise KubestowError(f"{instance.name}: has changed since the study was begun; begin it again")
     limits = EvictionLimits(variant.max_evictions, variant.max_violations)
     snapshot = replace(snapshot, kube_version=variant.kube_version, limits=limits)
+    if variant.weight_by != "pods":
+        snapshot = replace(snapshot, weight_by=variant.weight_by)
     return _changed(run, snapshot), digest
 
 

@@ -202,6 +202,8 @@ class Variant(StudyPart):
         Seconds for a run; the study's own by default.
     prefer : str
         The last tier.
+    weight_by : str
+        As `--weight-by`.
     max_evictions, max_violations : int or None
         Limits on evictions, for both schedulers.
     """
@@ -215,6 +217,7 @@ class Variant(StudyPart):
     changes: tuple[Path, ...] = ()
     time_limit: float | None = Field(default=None, gt=0)
     prefer: Literal["none", "scores", "pack", "spread"] = "none"
+    weight_by: str = "pods"
     max_evictions: int | None = Field(default=None, ge=0)
     max_violations: int | None = Field(default=None, ge=0)
 

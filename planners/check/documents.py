@@ -85,4 +85,4 @@ def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot
 
 def _limited(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """Return the round that a plan is of: limits on evictions are not of the input."""
-    return replace(snapshot, limits=EvictionLimits.of(plan))
+    return replace(snapshot, limits=EvictionLimits.of(plan), weight_by=plan.weight_by)

@@ -118,4 +118,4 @@ def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
         )
 
     pods = tuple(marked(pod) for pod in snapshot.pods if pod.spec.node_name)
-    return replace(snapshot, pods=pods, pod_disruption_budgets=())
+    return replace(snapshot, pods=pods, pod_disruption_budgets=(), weight_by="")

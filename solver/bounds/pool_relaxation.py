@@ -23,6 +23,7 @@ import numpy as np
 
 from ...encoders.eviction import breakable
 from ...encoders.topology_spread import spread_groups
+from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import matches_incoming, required_anti_affinity
 from ...framework.rules.groups import group_of
 from ...framework.rules.spread import hard_constraints
@@ -92,12 +93,17 @@ class PoolRelaxation:
         self._groups: dict[int, list[VictimClass]] = {}
         self._evicted = np.zeros(len(problem.victims), dtype=np.int64)
         self._add_victims()
+        self._add_weights()
         self._add_anti_affinity()
         for group in spread_groups(problem, hard_constraints):
             self._add_spread(group)
         self._cuts = RoundingCuts(problem, self._pools, self._placed, self._evicted)
         self._program.rows += self._cuts.capacity_rows()
-        self._maximised = {tiers.KEPT, *map(tiers.scheduled, problem.levels)}
+        self._maximised = {
+            tiers.KEPT,
+            *map(tiers.scheduled, problem.levels),
+            *map(tiers.weight, problem.levels),
+        }
         self._values: Floats | None = None
         self._known: dict[Hashable, tuple[int, Floats | None]] = {}
 
@@ -150,6 +156,19 @@ class PoolRelaxation:
         for name in (tiers.scheduled(cls.priority), *([tiers.KEPT] if cls.pod in cluster.kept else [])):
             self._costs[name].subtract(found.values())
         return found
+
+    def _add_weights(self) -> None:
+        classes, weights = self._problem.classes, weights_of(self._problem.cluster)
+        for cls in classes:
+            if weight := weights.of_pod.get(cls.pod):
+                self._costs[tiers.weight(cls.priority)].update(
+                    self._count([cls], range(_MOST_POOLS), -weight)
+                )
+        for gang in weights.gangs:
+            started = self._program.variable(1)
+            placed = self._count((c for c in classes if c.pod in gang.members), range(_MOST_POOLS), -1)
+            self._program.rows.append(Row({started: gang.needed, **placed}, 0))
+            self._costs[gang.tier][started] = -1
 
     def _add_victims(self) -> None:
         problem, program = self._problem, self._program

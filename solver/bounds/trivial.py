@@ -9,6 +9,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ...framework.measures.preferences import most_points
+from ...framework.measures.weights import placed_weight
 from ...models import tiers
 
 if TYPE_CHECKING:
@@ -24,4 +25,4 @@ def trivial_bound(cluster: Cluster, name: str) -> int:
     if name == tiers.ASKED:
         return int(not cluster.asked.isdisjoint(cluster.pending))
     waiting = Counter(tiers.scheduled(cluster.pods[i].priority) for i in cluster.pending)
-    return waiting[name]
+    return waiting[name] + placed_weight(cluster, cluster.pending)[name]

@@ -8,6 +8,7 @@ import numpy as np
 
 from ...encoders.eviction import breakable
 from ...framework.measures.composite_rules import nodes_in_domains
+from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.affinity_groups import term_matcher
 from ...framework.rules.groups import groups
@@ -112,14 +113,20 @@ class _Builder:
     def _pending(self) -> Iterator[Item]:
         demand = self._capacities.demand
         sizes = (demand @ self._unit_sizes).tolist()
+        worth = weights_of(self._problem.cluster)
+        leaders = {
+            gang.members[0]: self._weights[gang.tier] for gang in worth.gangs
+        }  # one stands for its gang
         for cls, need, size in zip(self._problem.classes, self._packed(demand), sizes, strict=True):
             weight = self._weights[tiers.scheduled(cls.priority)]
+            weight += self._weights.get(tiers.weight(cls.priority), 0) * worth.of_pod.get(cls.pod, 0)
             weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
             region, rules = self._region(self._mask(cls)), self._rules.get(cls.pod)
             priority = cls.priority if cls.preempts else NO_PRIORITY
             pinned = cls.index in self._capacities.uncounted or not region.nodes
             for pod in cls.pods:
-                yield Item(pod, cls.index, need, size, weight, region, OUT, priority, rules, pinned=pinned)
+                cost = weight + leaders.get(pod, 0)
+                yield Item(pod, cls.index, need, size, cost, region, OUT, priority, rules, pinned=pinned)
 
     def _victims(self) -> Iterator[Item]:
         problem, release = self._problem, self._capacities.release

@@ -9,7 +9,7 @@ from typing import Final
 OUT: Final = -1
 """The node of a pending pod that is not placed, and of a victim that is evicted."""
 
-TIER_BITS: Final = 24
+TIER_BITS: Final = 32
 """A cost is one integer with this many bits for each tier, the most important tier highest."""
 
 NO_PRIORITY: Final = -(2**63)

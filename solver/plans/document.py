@@ -115,6 +115,7 @@ def build_plan(
         objects=objects_of(cluster, steps, outcome.moves, violating, outcome.allocations, end),
         unschedulable=_left_out(cluster, outcome, end),
         limits=limits_of(cluster),
+        weight_by=cluster.snapshot.weight_by,
         stats=stats,
     )
 

@@ -14,6 +14,7 @@ from ...framework.dra.ranks import first_available_ranks
 from ...framework.measures.group_preferences import desired_count_shortfall, preferred_topology_excess
 from ...framework.measures.preferences import PREFERENCE_VALUES
 from ...framework.measures.skew import excess
+from ...framework.measures.weights import placed_weight
 from ...framework.rules.belonging import belonging_level, victim_priorities
 from ...framework.rules.budgets import budgets, budgets_of
 from ...framework.rules.eviction_limits import broken_limits
@@ -103,11 +104,14 @@ def valuate(
     for v in leaving:
         costs.update(_cost(cluster, v, violates=v in violating))
     values: list[TierValue] = []
+    weights = placed_weight(cluster, outcome.placed)
     if cluster.kept:
         values.append(TierValue(tiers.KEPT, "max", sum(i in outcome.placed for i in cluster.kept)))
     if cluster.asked:
         values.append(TierValue(tiers.ASKED, "max", int(any(i in outcome.placed for i in cluster.asked))))
     for level, victims in victim_priorities(cluster).items():
+        if cluster.snapshot.weight_by:
+            values.append(TierValue(tiers.weight(level), "max", weights[tiers.weight(level)]))
         values.append(TierValue(tiers.scheduled(level), "max", placed[level]))
         values += [TierValue(name, "min", costs[name]) for name in _tiers_of_victims(level, victims)]
     end = end_state(cluster, outcome) if end is None else end

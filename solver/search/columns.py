@@ -42,6 +42,7 @@ def share_out(state: SearchState) -> bool:
     """
     if (
         state.problem.devices is None
+        or state.problem.cluster.snapshot.weight_by
         or state.seconds_left <= 0
         or state.interrupted
         or not state.leaves_out()

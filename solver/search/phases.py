@@ -163,6 +163,12 @@ LARGE_MODEL: Final[tuple[Phase, ...]] = (
 )
 
 
+COUNTING: Final = frozenset(
+    {pack_once, pack, count_nodes, count_departures, choose_departures, fill_types, refill}
+)
+"""Phases that take all pods of a priority to be worth the same. Weighted rounds skip them."""
+
+
 # -- what phases have in common --
 
 
@@ -222,6 +228,8 @@ def take(run: TierRun, phases: Sequence[Phase]) -> None:
     for phase in phases:
         if run.settled or not run.open():
             return
+        if phase in COUNTING and run.state.problem.cluster.snapshot.weight_by:
+            continue
         with contained():
             phase(run)
 

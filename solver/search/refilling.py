@@ -58,6 +58,8 @@ def has_alone(run: TierRun) -> bool:
 
 def concerns(run: TierRun) -> bool:
     """Whether the tier counts victims, and all tiers of placed pods are above it."""
+    if run.state.problem.cluster.snapshot.weight_by:
+        return False
     levels = victim_priorities(run.state.problem.cluster)
     last = min(levels)
     return run.name == tiers.violations(last) or run.name in (tiers.evicted(last, q) for q in levels[last])

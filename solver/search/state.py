@@ -7,6 +7,7 @@ from enum import Enum, auto
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
+from ...framework.measures.weights import placed_weight
 from ...models import tiers
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
@@ -232,6 +233,9 @@ class SearchState:
                 most[tiers.ASKED] = max(most[tiers.ASKED], min(placed, 1))
             if cls.pod in kept:
                 most[tiers.KEPT] += placed
+        if self.problem.cluster.snapshot.weight_by:
+            placeable = [i for cls in self.problem.classes for i in cls.pods[: int(cls.limit.sum())]]
+            most |= placed_weight(self.problem.cluster, placeable)
         return most
 
     def closed(self, name: str) -> bool:

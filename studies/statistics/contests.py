@@ -29,8 +29,8 @@ _Of = dict[str, dict[int | None, "Result"]]
 """By instance and seed."""
 
 
-def contests(results: Sequence[Result]) -> tuple[Contest, ...]:
-    """Return the contest of every two variants, for each scheduler."""
+def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None) -> tuple[Contest, ...]:
+    """Return the contest of every two variants, for each scheduler, unless their `weights` differ."""
     runs: dict[str, dict[str, _Of]] = {}
     for result in results:
         row = result.first
@@ -41,6 +41,7 @@ def contests(results: Sequence[Result]) -> tuple[Contest, ...]:
         _contest(scheduler, first, second, variants)
         for scheduler, variants in runs.items()
         for first, second in combinations(variants, 2)
+        if weights is None or weights.get(first) == weights.get(second)
     )
 
 

@@ -57,6 +57,7 @@ def test_the_metrics_of_a_round():
     metrics.solved(MEASURES, 1.5, 1000.0)
     assert {name for name, *_ in samples(metrics.text())} == EXPORTED
     assert samples(metrics.text()) == {
+        ("kubestow_pods_admitted_by_moves",): 0,
         ("kubestow_pods_pending",): 5,
         ("kubestow_pods_placed", "optimal"): 4,
         ("kubestow_pods_placed", "greedy"): 3,

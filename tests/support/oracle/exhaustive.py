@@ -108,7 +108,7 @@ class _Search:
 
     def _likeness(self, i):
         """A key that is equal for pods of which it does not matter which one is placed."""
-        return self.devices.likeness(i)
+        return self.devices.likeness(i), self.cluster.pods[i].pod.metadata.annotations.get("worth")
 
     def _reach(self):
         """Where a pod of each class can stand once all pods below some preemptor are gone."""
@@ -326,6 +326,7 @@ class _Search:
         hoped = {f"scheduled[priority={level}]": -count for level, count in most.items()}
         hoped |= {f"evicted[priority={level},victim={q}]": count for (level, q), count in fewest.items()}
         # nothing is known of the points to come
+        hoped |= {name: -(10**12) for name in self.names if name.startswith("weight")}
         hoped["scores"] = -(10**9)
         return tuple(hoped.get(name, 0) for name in self.names) < self.best_costs
 

@@ -7,6 +7,7 @@ from itertools import combinations
 
 from kubestow.framework.rules.affinity import matches_incoming
 from kubestow.framework.rules.budgets import budgets
+from kubestow.framework.rules.groups import groups
 from kubestow.framework.rules.spread import (
     eligible_nodes,
     fallen_back_constraints,
@@ -96,6 +97,8 @@ def of_levels(cluster, placed, gone, violating):
     tiers = {}
     for level in levels_of(cluster):
         mine = [v for v in gone if level_of(cluster, v, violates=v in violating) == level]
+        if cluster.snapshot.weight_by:
+            tiers[f"weight[priority={level}]"] = "max", weight_of(cluster, placed, level)
         tiers[f"scheduled[priority={level}]"] = "max", sum(pods[i].priority == level for i in placed)
         tiers[f"violations[priority={level}]"] = "min", sum(v in violating for v in mine)
         below = {pods[v].priority for v in cluster.bound if level in _levels(cluster, v)}
@@ -268,3 +271,18 @@ PREFERENCES = {
     "pack": ("min", nodes_in_use),
     "spread": ("min", squared_load),
 }
+
+
+def weight_of(cluster, placed, level):
+    by, pods = cluster.snapshot.weight_by, cluster.pods
+    mine = [pods[i] for i in placed if pods[i].priority == level]
+    if by == "cpu":
+        return sum(info.request[0] for info in mine)
+    if by == "annotation:worth":
+        return sum(int(info.pod.metadata.annotations.get("worth", 1)) for info in mine)
+    gangs = [g for g in groups(cluster) if g.min_count]
+    started = [
+        g for g in gangs if len(g.running) < g.min_count <= len(g.running) + len({*g.members} & {*placed})
+    ]
+    alone = sum(all(info.index not in g.members for g in gangs) for info in mine)
+    return alone + sum(max(pods[i].priority for i in g.pending) == level for g in started)
