@@ -48,6 +48,7 @@ nav:
       - model.md
       - objectives.md
       - proof.md
+      - certificates.md
       - groups.md
       - dra.md
       - queue.md

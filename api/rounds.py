@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 def solve(
     instance: Instance,
     *,
+    export_model: str | Path | None = None,
+    export_tier: str | None = None,
     weight_by: str | None = None,
     topology: bool | str = False,
     progress: ProgressCallback | None = None,
@@ -45,6 +47,10 @@ def solve(
     instance : Cluster, Snapshot, str or Path
     weight_by : str, optional
         Maximise the weight of placed pods before their number: a resource, `annotation:KEY` or `gangs`.
+    export_model : str or Path, optional
+        Write the model of a tier to this `.mps`, `.pb` or `.pbtxt` file.
+    export_tier : str, optional
+        That tier; the first by default.
     topology : bool or str
         Also group pods and devices by topology domain. A string names the node label to group by.
     progress : callable, optional
@@ -58,10 +64,26 @@ def solve(
     KubestowError
         If the input is invalid or uses an unsupported feature.
     """
+    from ..reports.output_file import output_file, require_writable
     from ..solver.api import solve_round
 
-    options, cluster = search_options(search, one_round=True), weighted(cluster_from(instance), weight_by)
-    return _solution(cluster, solve_round(cluster.snapshot, options, progress, **hooks(progress)), topology)
+    options, cluster = (
+        replace(search_options(search, one_round=True), certify=True),
+        weighted(cluster_from(instance), weight_by),
+    )
+    if export_model is not None:
+        from ..solver.model.export import exported, require_format
+
+        require_format(str(export_model))
+        require_writable(str(export_model))
+    elif export_tier is not None:
+        raise KubestowError("export_tier: requires export_model")
+    solved = solve_round(cluster.snapshot, options, progress, **hooks(progress))
+    if export_model is not None and not solved.plan.stats.interrupted:
+        content = exported(solved, options, export_tier, str(export_model))
+        with output_file(str(export_model)) as file:
+            file.write_bytes(content)
+    return _solution(cluster, solved, topology)
 
 
 def greedy(
@@ -142,7 +164,10 @@ def compare(
     from ..planners.comparison.hindsight import hindsight
     from ..planners.comparison.upgrade import upgrade
 
-    options, cluster = search_options(search, one_round=True), weighted(cluster_from(instance), weight_by)
+    options, cluster = (
+        replace(search_options(search, one_round=True), certify=True),
+        weighted(cluster_from(instance), weight_by),
+    )
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     if reschedule:

@@ -12,6 +12,7 @@ from .help import Command
 from .inputs import (
     clusters,
     input_options,
+    instance_names,
     search_keywords,
     search_options,
     several_instances,
@@ -62,6 +63,8 @@ Examples:
     metavar="LABEL",
     help="The node label whose values are the racks.  [default: what pod groups name, else zones]",
 )
+@click.option("--export-model", metavar="FILE", help="Write a tier's model: .mps, or CP-SAT's .pb or .pbtxt.")
+@click.option("--export-tier", metavar="TIER", help="The tier to export.  [default: the first]")
 @printing("wide", "name", "json", "yaml", names="the pods that are left out", pods=True)
 @weight_option
 @search_options
@@ -86,6 +89,11 @@ def solve(
 
     if topology_key is not None and show != "topology":
         raise click.UsageError("--topology-key goes with --show topology only")
+    export = {name: choices[name] for name in ("export_model", "export_tier")}
+    if export["export_tier"] and not export["export_model"]:
+        raise click.UsageError("--export-tier requires --export-model")
+    if export["export_model"] and (scheduler == "greedy" or len(instance_names(instances, choices)) > 1):
+        raise click.UsageError("--export-model requires one INSTANCE and the optimal scheduler")
     search = search_keywords(choices)
     topology = topology_key or show == "topology"
     with before_a_plan():
@@ -97,7 +105,7 @@ def solve(
                 rules = {name: search[name] for name in ("prefer", "limits")}
                 result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
             else:
-                result = rounds.solve(cluster, topology=topology, progress=progress, **search)
+                result = rounds.solve(cluster, topology=topology, progress=progress, **export, **search)
         plan, view = result.plan, printing.view_of(cluster.snapshot)
         tell_solved(plan)
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer
 
+from .certificate import Certificate
 from .node_precondition import NodePrecondition
 from .plan_model import DocumentModel, PlanModel
 from .plan_objects import PlanObjects
@@ -184,12 +185,13 @@ class Plan(DocumentModel):
     unschedulable: tuple[Unschedulable, ...] = ()
     limits: Limits | None = None
     weight_by: str = ""
+    certificates: tuple[Certificate, ...] = ()
     stats: Stats
     objects: PlanObjects | None = None
     unmet_soft_constraints: UnmetSoftConstraints | None = None
     preconditions: tuple[NodePrecondition, ...] = ()
 
-    omitted_if_empty = ("limits", "weight_by", "preconditions", "unmet_soft_constraints")
+    omitted_if_empty = ("limits", "weight_by", "certificates", "preconditions", "unmet_soft_constraints")
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""

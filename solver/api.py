@@ -162,6 +162,9 @@ _LEAST_POLISH: Final = 0.1
 # Seconds that they may take beyond the time of the greedy baseline.
 _QUICK_POLISH: Final = 2.0
 
+# The share of the time limit that certificates get even after it, and the seconds that their rows take.
+_CERTIFY_SHARE: Final = 0.03
+_CERTIFY_PER_POD: Final = 3e-5
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
 
@@ -216,6 +219,10 @@ class _Round:
             progress=found.points if self._options.work_limit is None else (),
         )
         solved = self._finished(best, value, bounds, "optimal", stats, self._start)
+        if self._options.certify and not solved.plan.stats.interrupted:
+            with collected() as more, contained():
+                solved = replace(solved, plan=self._certified(solved.plan))
+            errors += more
         notes = (*solved.plan.notes, *errors)
         return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
 
@@ -233,6 +240,24 @@ class _Round:
                 yield
         finally:
             self._options, self._start = options, start
+
+    def _certified(self, plan: Plan) -> Plan:
+        """Add the certificates that are found in a short time."""
+        from .certificates.search import certificates_of
+
+        begin, interrupted, found = monotonic(), False, []
+        with self._limited():
+            limit, spent = self._options.time_limit, monotonic() - self._start
+            seconds = min(max(2.0, spent / 4), max(limit - spent, _CERTIFY_SHARE * limit))
+            if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
+                return plan
+            try:
+                found = list(certificates_of(self._cluster, plan, Deadline.after(seconds)))
+            except KeyboardInterrupt:
+                interrupted = True
+        wall = round(plan.stats.wall_seconds + monotonic() - begin, 3)
+        stats = plan.stats.model_copy(update={"wall_seconds": wall, "interrupted": interrupted})
+        return plan.model_copy(update={"certificates": tuple(found), "stats": stats})
 
     def _polished(self, found: RoundResult) -> RoundResult:
         """Run the final passes. Ctrl-C waits for them, unless it comes twice."""

@@ -45,6 +45,8 @@ class SolveOptions:
         Address of a Dask scheduler; None starts a cluster on this machine.
     work_limit : float or None
         Deterministic work units in place of `time_limit`. The search then uses one core of this machine.
+    certify : bool
+        Whether the plan gets certificates of its bounds (docs/certificates.md).
     limits : EvictionLimits
         Limits on evictions, in place of the snapshot's own where there are any here.
     """
@@ -57,6 +59,7 @@ class SolveOptions:
     dask: str | None = None
     tiers: int | None = None
     work_limit: float | None = None
+    certify: bool = False
     limits: EvictionLimits = field(default_factory=EvictionLimits)
 
     def applied_to(self, snapshot: Snapshot) -> Snapshot:

@@ -1,12 +1,15 @@
-"""Checks of a plan: its replay, and the bounds that counting shows."""
+"""Checks of a plan: its replay, and its bounds."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
+from ...framework.measures.weights import placed_weight
 from ...models import tiers
+from ...models.certificate import RELAXATION
 from ...models.tiers import PREFERENCES
+from ...solver.certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import valuate
@@ -30,13 +33,14 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     """Replay a plan of `solve -o json` and look at its bounds."""
     cluster = build_cluster(snapshot)
     last = plan.tiers[-1].name if plan.tiers else "none"
+    prefer = last if last in PREFERENCES else "none"
     try:
-        replay(cluster, plan, last if last in PREFERENCES else "none")
+        replay(cluster, plan, prefer)
         replayed = Finding("every step passes every filter", True, f"{len(plan.steps)} steps replayed")
     except ReplayFailure as error:
         replayed = Finding("every step passes every filter", False, str(error))
-        return [replayed, *_bounds(cluster, plan), _STATS]
-    return [replayed, *_admissible(cluster, plan), *_objects(plan), *_bounds(cluster, plan), _STATS]
+        return [replayed, *_bounds(cluster, plan, prefer), _STATS]
+    return [replayed, *_admissible(cluster, plan), *_objects(plan), *_bounds(cluster, plan, prefer), _STATS]
 
 
 def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
@@ -65,16 +69,44 @@ def _objects(plan: Plan) -> Iterator[Finding]:
         yield Finding("objects are those that the steps touch", None, "the document has none")
 
 
-def _bounds(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
-    most = _most_placed(cluster)
+def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
+    """Say of each bound whether it is refuted, verified, or rests on the solver."""
+    if not plan.certificates and all(tier.bound is None for tier in plan.tiers):
+        return
+    most, better = _most_placed(cluster), _greedy_where_better(cluster, plan, prefer)
+    certificates = {each.tier: each for each in plan.certificates if each.relaxation == RELAXATION}
+    verifier = (
+        Verifier(cluster) if certificates and any(certifiable(cluster, t) for t in plan.tiers) else None
+    )
     for tier in plan.tiers:
-        if tier.bound is None:
-            continue
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"
-        if _is_shown(tier, most):
+        if tier.bound is None:
+            pass
+        elif tier.name in better and cost_of(tier, better[tier.name]) < cost_of(tier, tier.bound):
+            yield Finding(claim, False, f"refuted: greedy reaches {better[tier.name]}")
+        elif verifier and tier.name in certificates:
+            try:
+                verifier.verify(tier, certificates.pop(tier.name))
+                yield Finding(claim, True, "verified by its certificate, given the tiers above")
+            except InvalidCertificate as error:
+                yield Finding(claim, False, f"invalid certificate: {error}")
+        elif _is_shown(tier, most):
             yield Finding(claim, True, "by counting")
         else:
-            yield Finding(claim, None, "the solver's word, given the tiers above")
+            yield Finding(claim, None, "no certificate: rests on CP-SAT and kubestow's search")
+        if verifier:
+            verifier.hold(tier)
+    for name in sorted(certificates.keys() - better.keys()):
+        yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
+
+
+def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str, int]:
+    """Return greedy's value of the first tier in which it differs from the plan, if it is better there."""
+    values = greedy_outcome(cluster, prefer)[1].by_name()
+    tier = next((t for t in plan.tiers if values.get(t.name, t.value) != t.value), None)
+    if tier is None or cost_of(tier, values[tier.name]) > cost_of(tier, tier.value):
+        return {}
+    return {tier.name: values[tier.name]}
 
 
 def _is_shown(tier: Tier, most: dict[str, int]) -> bool:
@@ -95,4 +127,4 @@ def _most_placed(cluster: Cluster) -> dict[str, int]:
             subject = Subject(cluster, f"Pod {info.key}", (i,))
             hopeless[info.cls] = covering(subject, reasons_of(subject)) is not None
         most[tiers.scheduled(info.priority)] += not hopeless[info.cls]
-    return most
+    return most | placed_weight(cluster, cluster.pending)

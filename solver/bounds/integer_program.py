@@ -36,6 +36,7 @@ class Minimum(NamedTuple):
 
     bound: int
     values: Floats | None
+    duals: Floats | None = None
 
 
 class IntegerProgram:
@@ -69,5 +70,7 @@ class IntegerProgram:
         objective[list(cost)] = list(cost.values())
         found = solve_rows(matrix, objective, deadline.remaining)
         return (
-            None if found.duals is None else Minimum(safe_bound(matrix, objective, found.duals), found.values)
+            None
+            if found.duals is None
+            else Minimum(safe_bound(matrix, objective, found.duals), found.values, found.duals)
         )

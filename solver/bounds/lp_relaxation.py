@@ -54,12 +54,18 @@ def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
     return solve_rows(linear(rows), cost, seconds, simplex=True).values
 
 
-def linear(rows: Rows) -> Rows:
-    """Relax the rows that literals enforce to rows without literals."""
+def linear_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
+    """Return the rows that `linear` writes, in its order: plain ones, enforced ceilings, enforced floors."""
     enforced = np.diff(rows.literals.start) > 0
     plain = np.flatnonzero(~enforced)
     upper = np.flatnonzero(enforced & (rows.ceiling != HIGHEST))
     lower = np.flatnonzero(enforced & (rows.floor != LOWEST))
+    return plain, upper, lower
+
+
+def linear(rows: Rows) -> Rows:
+    """Relax the rows that literals enforce to rows without literals."""
+    plain, upper, lower = linear_origins(rows)
     lowest, highest = _reach(rows)
     above = np.maximum(highest[upper] - rows.ceiling[upper], 0)
     below = np.minimum(lowest[lower] - rows.floor[lower], 0)

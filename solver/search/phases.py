@@ -65,7 +65,7 @@ def relax(run: TierRun) -> None:
 def attain(run: TierRun) -> None:
     """Decide over enumerated patterns whether any plan attains the bound; lower it as long as none does."""
     state, name = run.state, run.name
-    if state.bounding.interrupted:
+    if state.bounding.interrupted or name.startswith("weight"):  # too many units to exclude one by one
         return
     until = run.until.fraction(run.params.attainment_share)
     bound, solution = state.bounding.by_enumeration(name, state.value(name), state.bound(name), until)

@@ -1,0 +1,1 @@
+"""Certificates of bounds (docs/certificates.md). No row comes from an encoder."""

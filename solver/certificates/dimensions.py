@@ -1,0 +1,192 @@
+"""What nodes have a countable amount of: resources, pod slots, host ports, volumes and devices.
+
+Demands are never overstated, and neither free capacity nor releases are understated.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from ...framework.dra.candidates import candidates
+from ...framework.dra.capacity import capacities
+from ...framework.dra.extended import offered, requested
+from ...framework.dra.index import DeviceIndex, device_index
+from ...framework.dra.pod_claims import ClaimProblem
+from ...framework.index.ports import conflict
+from ...framework.plugins.node_resources_fit import wanted_room
+from ...framework.state.state import State
+from ...framework.vocabulary import names
+from ...framework.volumes.attachments import UNLIMITED, attachments_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...framework.dra.claims import Want
+    from ...framework.dra.devices import Device
+    from ...framework.dra.state import ClaimState
+    from ...framework.index.cluster import Cluster
+    from ...framework.vocabulary.arrays import Ints
+
+
+class Dimension(NamedTuple):
+    """`free` by node; `amount` by pod is a pending pod's demand, or what a victim releases."""
+
+    name: str
+    free: Ints
+    amount: Ints
+
+
+def dimensions(cluster: Cluster) -> list[Dimension]:
+    """Return the pod slots, and the other dimensions that a pending pod needs."""
+    state = State.initial(cluster)
+    slots, *others = (
+        *_resources(cluster, state),
+        *_ports(cluster),
+        *_volumes(cluster, state),
+        *_devices(cluster, state),
+    )
+    return [slots, *(each for each in others if each.amount[list(cluster.pending)].any())]
+
+
+def _zeros(size: int) -> Ints:
+    return np.zeros(size, dtype=np.int64)
+
+
+def _filtered(cluster: Cluster, plugin: str) -> list[int]:
+    return [i for i in cluster.pending if cluster.profile(i).filters(plugin)]
+
+
+def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
+    amounts, slots = cluster.usage.copy(), _zeros(len(cluster.pods)) + 1
+    for i in cluster.pending:
+        wanted = wanted_room(cluster, i)
+        amounts[i], slots[i] = np.minimum(amounts[i], wanted or 0), wanted is not None
+        for name in requested(cluster, i):  # devices serve it on nodes that do not offer it
+            amounts[i, cluster.resource_index[name]] *= bool(offered(cluster, name).all())
+    yield Dimension("pods", cluster.allowed_pods - state.pod_count, slots)
+    for r, name in enumerate(cluster.resources):
+        yield Dimension(name, cluster.allocatable[r] - state.requested[r], amounts[:, r])
+
+
+def _ports(cluster: Cluster) -> Iterator[Dimension]:
+    pods = cluster.pods
+    asking = [i for i in _filtered(cluster, names.NODE_PORTS) if pods[i].ports]
+    holding = [i for i in cluster.bound if pods[i].ports]
+    for port in sorted({port for i in asking for port in pods[i].ports}):
+        free, amount = _zeros(cluster.n_nodes) + 1, _zeros(len(pods))
+        amount[asking] = [port in pods[i].ports for i in asking]
+        for i in holding:
+            amount[i] = conflict([port], pods[i].ports)
+            free[pods[i].initial_node] -= amount[i]
+        yield Dimension(f"{port.ip}:{port.port}/{port.protocol}", free, amount)
+
+
+def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
+    if state.volumes is None:
+        return
+    attachments = attachments_of(cluster)
+    for driver, limits in sorted(attachments.limits.items()):
+        amount = _zeros(len(cluster.pods))
+        for i in _filtered(cluster, names.NODE_VOLUME_LIMITS):
+            own = attachments.brought(i).own
+            amount[i] = sum(
+                n for name, plugin, n in own if name == driver and attachments.counts(plugin).all()
+            )
+        free = np.where(limits == UNLIMITED, amount.sum(), limits - state.volumes.counts[driver])
+        if (free < amount.sum()).any():
+            for i in cluster.bound:
+                amount[i] = sum(each.driver == driver for each in attachments.of(i))
+            yield Dimension(f"volumes:{driver}", free, amount)
+
+
+def _requests(cluster: Cluster, index: DeviceIndex, claims: ClaimState) -> Iterator[tuple[int, list[Want]]]:
+    """Yield the alternatives of each request for a number of devices, in claims that one pod alone uses."""
+    users = defaultdict(list)
+    for i in cluster.pending:
+        try:
+            for claim in index.claims_of(i) if index.needs_devices(i) else ():
+                users[claim.key].append(i)
+        except ClaimProblem:
+            continue
+    for key, (pod, *others) in users.items():
+        if (
+            not others
+            and key not in claims.allocations
+            and cluster.profile(pod).filters(names.DYNAMIC_RESOURCES)
+        ):
+            for request in index.spec(key).requests:
+                if request.wants and not any(want.all_devices or want.admin for want in request.wants):
+                    yield pod, list(request.wants)
+
+
+def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
+    """Yield dimensions for each set of devices that a request selects. A device counts on all its nodes."""
+    index, claims = device_index(cluster), state.claims
+    if index is None or claims is None:
+        return
+    by_selection: dict[tuple[int, ...], list[tuple[int, list[Want]]]] = defaultdict(list)
+    for pod, wants in _requests(cluster, index, claims):
+        by_selection[tuple(id(want.selection) for want in wants)].append((pod, wants))
+    selected = {
+        key: {
+            (n, found.device.number): found.device
+            for want in requests[0][1]
+            for n in range(cluster.n_nodes)
+            for found in candidates(index.inventory.view(n), want.selection)
+            if found.device is not None
+        }
+        for key, requests in by_selection.items()
+    }
+    for number, devices in enumerate(selected.values()):
+        requests = [
+            r for key, some in selected.items() if some.keys() <= devices.keys() for r in by_selection[key]
+        ]
+        on_nodes = [(n, device) for (n, _), device in devices.items()]
+        if any(device.shared for device in devices.values()):
+            yield from _shares(cluster, f"devices{number}", on_nodes, requests)
+            continue
+        free, amount = _exclusive(cluster, claims, on_nodes)
+        for pod, wants in requests:
+            amount[pod] += min(want.count for want in wants)
+        yield Dimension(f"devices{number}", free, amount)
+
+
+def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, Device]]) -> tuple[Ints, Ints]:
+    """Count a device as released by one pod that holds it on the node, or as free if there is none."""
+    holders = {
+        (cluster.pods[pod].initial_node, result.id): pod
+        for key, allocation in claims.allocations.items()
+        for pod in sorted(user for user in claims.reserved.get(key, ()) if isinstance(user, int))
+        for result in allocation.results
+        if not result.admin
+    }
+    free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
+    for node, device in devices:
+        if (node, device.id) in holders and claims.in_use(device.identity):
+            amount[holders[node, device.id]] += 1
+        else:
+            free[node] += 1
+    return free, amount
+
+
+def _shares(
+    cluster: Cluster, label: str, devices: list[tuple[int, Device]], requests: list[tuple[int, list[Want]]]
+) -> Iterator[Dimension]:
+    """Yield each capacity that all the devices have. Current allocations are ignored."""
+    kinds = {device.stock: device for _, device in devices}
+    have = {stock: capacities(device.spec, device.id.driver) for stock, device in kinds.items()}
+    for name in sorted(set.intersection(*map(set, have.values()))):
+        if any(each[name].value > 2**40 for each in have.values()):
+            continue
+        free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
+        for node, device in devices:
+            free[node] += math.ceil(have[device.stock][name].value)
+        for pod, wants in requests:
+            amount[pod] += min(
+                w.count * int((w.taken(d) or {}).get(name, 0)) for w in wants for d in kinds.values()
+            )
+        yield Dimension(f"{label}:{name}", free, amount)

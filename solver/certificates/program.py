@@ -1,0 +1,77 @@
+"""An integer program with named rows, and its Lagrangian bound in exact arithmetic."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter, defaultdict
+from fractions import Fraction
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+
+class Row(NamedTuple):
+    """The constraint `Σ coefficient·variable <= limit`."""
+
+    terms: Mapping[int, int]
+    limit: int
+
+    def reduced(self) -> Row:
+        """Divide by the greatest common divisor and round the limit down, which keeps integer solutions."""
+        divisor = math.gcd(*self.terms.values()) or 1
+        return Row({x: a // divisor for x, a in self.terms.items() if a}, self.limit // divisor)
+
+
+class Program:
+    """Integer variables from 0 to `upper`. Each is in one block, whose sum is limited.
+
+    Attributes
+    ----------
+    sums : dict
+        The variables of each quantity that a case distinction may refer to.
+    costs : dict
+        For each tier, the coefficients to minimise.
+    """
+
+    def __init__(self) -> None:
+        self.upper: list[int] = []
+        self.blocks: list[tuple[list[int], int]] = []
+        self.sums: dict[str, list[int]] = {}
+        self.rows: dict[str, Row] = {}
+        self.costs: dict[str, Counter[int]] = defaultdict(Counter)
+
+    def block(self, name: str, most: int, uppers: Iterable[int]) -> list[int]:
+        """Add variables that add up to at most `most`."""
+        first = len(self.upper)
+        self.upper += [min(most, upper) for upper in uppers]
+        self.sums[name] = variables = list(range(first, len(self.upper)))
+        self.blocks.append((variables, most))
+        if len(variables) > 1:
+            self.sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
+        return variables
+
+    def hold(self, tier: str, cost: int) -> None:
+        """Restrict the program to plans that cost no more in a tier."""
+        terms = self.costs.get(tier, Counter())
+        if cost == 0 and all(a > 0 for a in terms.values()):
+            for x in terms:
+                self.upper[x] = 0
+        elif terms:
+            self.rows[tier] = Row(terms, cost)
+
+    def lower_bound(self, tier: str, multiplied: list[tuple[Row, Fraction]]) -> int:
+        """Minimise `cost + Σ multiplier·(terms − limit)` over the blocks. Multipliers are non-negative."""
+        scale = math.lcm(*(y.denominator for _, y in multiplied))
+        reduced, total = [0] * len(self.upper), 0
+        for row, y in ((Row(self.costs[tier], 0), Fraction(1)), *multiplied):
+            factor = int(y * scale)
+            total -= factor * row.limit
+            for x, a in row.terms.items():
+                reduced[x] += factor * a
+        for variables, left in self.blocks:
+            for x in sorted((x for x in variables if reduced[x] < 0), key=reduced.__getitem__):
+                taken = min(left, self.upper[x])
+                total, left = total + taken * reduced[x], left - taken
+        step = math.gcd(*self.costs[tier].values()) or 1  # every cost is a multiple of it
+        return -(-total // (scale * step)) * step

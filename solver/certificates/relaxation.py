@@ -1,0 +1,238 @@
+"""A round as counts of placed and evicted pods in node pools. Every admissible plan satisfies its rows.
+
+It resembles `solver.bounds.pool_relaxation` on purpose without sharing its code: a certificate is evidence
+only if an error in the encoders cannot be in its rows too.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...framework.cycle.runtime import framework_for
+from ...framework.measures.weights import weights_of
+from ...framework.rules.belonging import belonging_level
+from ...framework.rules.budgets import budgets, budgets_of
+from ...framework.rules.eviction_limits import spared
+from ...framework.rules.eviction_units import preemptor_nodes
+from ...framework.rules.groups import groups
+from ...framework.rules.spread import hard_constraints
+from ...models import tiers
+from .dimensions import dimensions
+from .program import Program, Row
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable
+
+    from ...framework.index.cluster import Cluster
+    from ...framework.vocabulary.arrays import Ints
+
+MOST_POOLS: Final = 32
+
+
+@dataclass(eq=False)
+class Kind:
+    """Equivalent pending pods: how many each node can take, and their variable in each pool."""
+
+    pods: list[int]
+    limit: Ints
+    variables: dict[int, int] = field(default_factory=dict)
+
+    @property
+    def pod(self) -> int:
+        """A member that stands for all."""
+        return self.pods[0]
+
+
+class Relaxation(Program):
+    """Variables, costs, and the rows of capacity, PodDisruptionBudgets and gangs.
+
+    Attributes
+    ----------
+    free, amounts : int64[N, D], int64[P, D]
+    homes, pools : int64[P], int64[N]
+        The node of each running pod, and the pool of each node.
+    evicted : dict
+        For each possible victim, the variables whose sum counts the evictions of it and its equivalents.
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__()
+        self.cluster, found = cluster, dimensions(cluster)
+        self.dimensions = [each.name for each in found]
+        self.free = np.stack([each.free for each in found], axis=1)
+        self.amounts = np.stack([each.amount for each in found], axis=1)
+        self.homes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
+        self.kinds = self._kinds()
+        victims = self._victims()
+        self._limit_kinds(victims)
+        self.pools = self._pools()
+        self.evicted: dict[int, list[int]] = {}
+        self._add_placements()
+        self._add_evictions(victims)
+        self._add_capacity()
+        self._add_gangs()
+
+    def placed(
+        self, kinds: Iterable[Kind], pools: Iterable[int] = range(MOST_POOLS), factor: int = 1
+    ) -> dict[int, int]:
+        """Return the terms that count placed pods."""
+        wanted = set(pools)
+        return {x: factor for kind in kinds for pool, x in kind.variables.items() if pool in wanted}
+
+    def leaving(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
+        """Return terms that count at least the evictions among some running pods."""
+        return {x: factor for pod in pods for x in self.evicted.get(pod, ())}
+
+    def _kinds(self) -> list[Kind]:
+        cluster, weights = self.cluster, weights_of(self.cluster).of_pod
+        found: dict[Hashable, Kind] = {}
+        for i in cluster.pending:
+            mask = framework_for(cluster, i).static_mask(i)
+            key = (cluster.pods[i].but_claims, weights.get(i), self.amounts[i].tobytes(), mask.tobytes())
+            if key not in found:
+                found[key] = Kind([], mask.astype(np.int64))
+            found[key].pods.append(i)
+        return list(found.values())
+
+    def _victims(self) -> list[int]:
+        """Return the running pods that some pending pod could preempt."""
+        cluster, pods, kept = self.cluster, self.cluster.pods, spared(self.cluster)
+        strongest = np.full(cluster.n_nodes, -(2**40))
+        for kind in self.kinds:
+            if pods[kind.pod].preempts:
+                np.maximum(strongest, pods[kind.pod].priority, out=strongest, where=kind.limit > 0)
+        return [
+            v
+            for v in cluster.bound
+            if kept is None or not kept[v]
+            if any(strongest[n] > pods[v].priority for n in preemptor_nodes(cluster, v))
+        ]
+
+    def _limit_kinds(self, victims: list[int]) -> None:
+        most = self.free.copy()
+        np.add.at(most, self.homes[victims], self.amounts[victims])
+        waiting = {i for group in groups(self.cluster) if group.waits is not None for i in group.pending}
+        for kind in self.kinds:
+            demand = self.amounts[kind.pod]
+            fitting = (most[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(kind.pods))
+            kind.limit *= np.maximum(fitting, 0) * (kind.pod not in waiting)
+
+    def _pools(self) -> Ints:
+        """Partition the nodes. Any partition is valid; those that matter to most pods come first."""
+        cluster = self.cluster
+        if cluster.n_nodes <= MOST_POOLS:
+            return np.arange(cluster.n_nodes)
+        concerned: Counter[bytes] = Counter()
+        for kind in self.kinds:
+            spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, kind.pod))
+            for labels in (kind.limit > 0, *spread):
+                concerned[labels.astype(np.int64).tobytes()] += len(kind.pods)
+        shapes = np.unique(self.free, axis=0, return_inverse=True)[1].astype(np.int64).tobytes()
+        demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
+        scarcest = (self.free / demand)[:, :3].argmin(axis=1)
+        concerned[scarcest.astype(np.int64).tobytes()] += len(cluster.pending) // 4
+        concerned[shapes] += len(cluster.pending)
+        pools = np.zeros(cluster.n_nodes, dtype=np.int64)
+        for division, _ in concerned.most_common():
+            distinct, finer = np.unique(
+                np.frombuffer(division, np.int64) * MOST_POOLS + pools, return_inverse=True
+            )
+            if len(distinct) <= MOST_POOLS:
+                pools = finer.astype(np.int64)
+        return pools
+
+    def _add_placements(self) -> None:
+        weights = weights_of(self.cluster).of_pod
+        for kind in self.kinds:
+            info = self.cluster.pods[kind.pod]
+            limits = {
+                pool: int(most) for pool, most in enumerate(np.bincount(self.pools, kind.limit)) if most
+            }
+            variables = self.block(f"placed[{info.key}]", len(kind.pods), limits.values())
+            kind.variables = dict(zip(limits, variables, strict=True))
+            self.costs[tiers.scheduled(info.priority)].subtract(variables)
+            if weight := weights.get(kind.pod):
+                self.costs[tiers.weight(info.priority)].update(dict.fromkeys(variables, -weight))
+
+    def _add_evictions(self, victims: list[int]) -> None:
+        """Add one variable for victims that keep their budgets, and one for those that violate them."""
+        cluster, pods, every = self.cluster, self.cluster.pods, budgets(self.cluster)
+        charged = {
+            v: [b.index for b in budgets_of(cluster, v) if b.charges(cluster, v)]
+            for v in victims
+            if not pods[v].terminating
+        }
+        counts = Counter(b for some in charged.values() for b in some)
+        coupled = {
+            pods[k.pod].label_cls
+            for k in self.kinds
+            if pods[k.pod].pod.spec.affinity or hard_constraints(cluster, k.pod)
+        }
+        alike: dict[Hashable, list[int]] = defaultdict(list)
+        for v in victims:
+            info = pods[v]
+            charged[v] = [b for b in charged.get(v, ()) if counts[b] > every[b].allowed]
+            cost = (info.priority, info.guard, info.terminating, *charged[v])
+            labels = info.label_cls if info.label_cls in coupled else None
+            alike[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
+        drawn: dict[str, Counter[int]] = defaultdict(Counter)
+        for members in alike.values():
+            info, size, own = pods[members[0]], len(members), [every[b] for b in charged[members[0]]]
+            level = belonging_level(cluster.levels, info.priority)
+            breaking = belonging_level(cluster.levels, info.priority, info.guard) if own else None
+            uppers = [min((max(0, b.allowed) for b in own), default=size), *[size] * (breaking is not None)]
+            variables = self.block(f"evicted[{info.key}]", size, uppers)
+            self.evicted.update(dict.fromkeys(members, variables))
+            if info.terminating or level is None:
+                continue
+            drawn["maxEvictions"].update(variables)
+            for terms in (
+                self.costs[tiers.evicted(level, info.priority)],
+                *(drawn[f"pdb[{b.key}]"] for b in own),
+            ):
+                terms[variables[0]] = 1
+            if breaking is not None:
+                for tier in (tiers.violations(breaking), tiers.evicted(breaking, info.priority)):
+                    self.costs[tier][variables[1]] = drawn["maxViolations"][variables[1]] = 1
+        limits = {
+            "maxEvictions": cluster.snapshot.limits.evictions,
+            "maxViolations": cluster.snapshot.limits.violations,
+        }
+        limits |= {f"pdb[{b.key}]": max(0, b.allowed) for b in every}
+        self.rows |= {
+            name: Row(terms, most) for name, terms in drawn.items() if (most := limits[name]) is not None
+        }
+
+    def _add_capacity(self) -> None:
+        """Sum each dimension over a pool. A node's share is rounded down to the divisor of all amounts."""
+        victims = {x: v for v, variables in self.evicted.items() for x in variables}
+        for pool in np.unique(self.pools).tolist():
+            coming = {kind.variables[pool]: kind.pod for kind in self.kinds if pool in kind.variables}
+            going = {x: v for x, v in victims.items() if self.pools[self.homes[v]] == pool}
+            signed = np.concatenate(
+                (self.amounts[list(coming.values())], -self.amounts[list(going.values())])
+            )
+            for name, amounts, free in zip(
+                self.dimensions, signed.T, self.free[self.pools == pool].T, strict=True
+            ):
+                if (amounts > 0).any():
+                    usable = np.maximum(free - free % np.gcd.reduce(amounts), 0)
+                    terms = dict(zip((*coming, *going), amounts.tolist(), strict=True))
+                    self.rows[f"capacity[{name},pool={pool}]"] = Row(terms, sum(usable.tolist())).reduced()
+
+    def _add_gangs(self) -> None:
+        kind_of = {i: kind for kind in self.kinds for i in kind.pods}
+        counted = {gang.members[0]: gang.tier for gang in weights_of(self.cluster).gangs}
+        for group in groups(self.cluster):
+            members = [i for i in group.pending if i in kind_of]
+            if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
+                [starts] = self.block(f"starts[{group.key}]", 1, [1])
+                placed = self.placed(kind_of[i] for i in members)
+                self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
+                self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)
+                if members[0] in counted:
+                    self.costs[counted[members[0]]][starts] = -1

@@ -1,0 +1,81 @@
+"""Rows that account for a pool's capacity being split over nodes.
+
+Measure capacity in whole units of a size, which has an amount for each dimension. Let m_n(j) be the units
+that node n holds without its uncounted victims and the j largest counted ones. For every slope s >= 0,
+
+    Σ units(pod)·placed − s·(counted evictions) <= Σ_n max_j (m_n(j) − s·j).
+
+The counted victims are those at or above a priority. Victims whose variables are fixed at 0 stay.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from .program import Row
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...framework.vocabulary.arrays import Ints
+    from .relaxation import Relaxation
+
+SCALE: Final = 120
+"""Slopes are multiples of 1 / SCALE."""
+MOST_UNITS: Final = 2**31
+
+
+def units(amounts: Ints, size: Ints) -> Ints:
+    """Return how often a size fits into each vector of amounts."""
+    return np.asarray(np.maximum((amounts[..., size > 0] // size[size > 0]).min(axis=-1), 0))
+
+
+def victims_in(model: Relaxation, pool: int) -> list[int]:
+    """Return the pods of a pool that may still be evicted."""
+    inside = np.flatnonzero(model.pools[model.homes] == pool).tolist()
+    return [v for v in inside if any(model.upper[x] for x in model.evicted.get(v, ()))]
+
+
+class Rounding:
+    """The rows of one pool and one priority."""
+
+    def __init__(self, model: Relaxation, pool: int, priority: int) -> None:
+        self._label = f"pool={pool},priority={priority}"
+        kinds = [kind for kind in model.kinds if pool in kind.variables]
+        self.placed = [kind.variables[pool] for kind in kinds]
+        self.demands = model.amounts[[kind.pod for kind in kinds]]
+        counted: dict[int, list[int]] = {n: [] for n in np.flatnonzero(model.pools == pool).tolist()}
+        free = model.free.copy()
+        for v in victims_in(model, pool):
+            if model.cluster.pods[v].priority >= priority:
+                counted[model.homes[v]].append(v)
+            else:
+                free[model.homes[v]] += model.amounts[v]
+        self.evicted = list(model.leaving(v for victims in counted.values() for v in victims))
+        steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
+        for row, (node, victims) in zip(steps, counted.items(), strict=True):
+            row[0], row[1 : 1 + len(victims)] = free[node], -np.sort(-model.amounts[victims], axis=0)
+        self._free = steps.cumsum(axis=1)
+
+    def limits(self, size: Ints, slopes: Sequence[int]) -> Ints | None:
+        """Return the right-hand side for each slope, times `SCALE`; None if it could overflow."""
+        held = units(self._free, size)
+        if held.max() > MOST_UNITS:
+            return None
+        gains = SCALE * held - np.array(slopes)[:, None, None] * np.arange(held.shape[1])
+        return np.asarray(gains.max(axis=2).sum(axis=1))
+
+    def name(self, size: Ints, slope: int) -> str:
+        """Return the name from which `Verifier` rebuilds a row."""
+        return f"rounding[{self._label},slope={slope},size={':'.join(map(str, size.tolist()))}]"
+
+    def row(self, size: Ints, slope: int) -> Row:
+        """Return a row, times `SCALE`."""
+        if (limits := self.limits(size, [slope])) is None:
+            return Row({}, 0)
+        taken = zip(self.placed, units(self.demands, size).tolist(), strict=True)
+        return Row(
+            {x: SCALE * n for x, n in taken if n} | dict.fromkeys(self.evicted, -slope), int(limits[0])
+        )

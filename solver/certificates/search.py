@@ -1,0 +1,152 @@
+"""Find certificates for a plan's bounds by a small branch and cut. Nothing here has to be trusted."""
+
+from __future__ import annotations
+
+import math
+from fractions import Fraction
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...models.certificate import Case, Certificate
+from ..bounds import integer_program
+from ..bounds.trivial import trivial_bound
+from .program import Row
+from .rounding import SCALE, units, victims_in
+from .verifier import Verifier, certifiable, cost_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...framework.index.cluster import Cluster
+    from ...framework.vocabulary.arrays import Ints
+    from ...models.plan import Plan, Tier
+    from ..backends.lp import Floats
+    from ..deadline import Deadline
+
+_MOST_CASES: Final = 16
+_CUT_ROUNDS: Final = 8
+_SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
+# The largest pod sizes, and the lowest victim priorities, for which cuts are sought.
+_SIZES: Final = 5
+_PRIORITIES: Final = 4
+# The cost of violating a row, relative to the objective. It gives infeasible cases multipliers too.
+_PENALTY: Final = 10_000
+_TOLERANCE: Final = 1e-4
+
+
+def certificates_of(cluster: Cluster, plan: Plan, until: Deadline) -> Iterator[Certificate]:
+    """Yield the certificates that are found in time. Trivial bounds need none."""
+    wanted = [
+        t
+        for t in plan.tiers
+        if certifiable(cluster, t) and t.bound not in (None, trivial_bound(cluster, t.name))
+    ]
+    if not wanted:
+        return
+    verifier = Verifier(cluster)
+    for tier in plan.tiers:
+        if tier in wanted:
+            share = until.fraction(1 if tier is wanted[-1] else 0.5)
+            if cases := _Search(verifier, tier, share).prove(()):
+                yield Certificate(tier=tier.name, cases=tuple(cases))
+        verifier.hold(tier)
+
+
+class _Search:
+    def __init__(self, verifier: Verifier, tier: Tier, until: Deadline) -> None:
+        self._verifier, self._model, self._until = verifier, verifier.model, until
+        self._tier, self._target = tier.name, cost_of(tier, tier.bound or 0)
+        self._rows = dict(self._model.rows)
+        self._cases = 1
+
+    def prove(self, given: tuple[str, ...]) -> list[Case]:
+        """Return cases that prove the bound under some conditions; empty if none are found."""
+        if case := self._case(given, {}):
+            return [case]
+        for _ in range(1 if given else _CUT_ROUNDS):
+            if (solved := self._solve(given)) is None:
+                return []
+            values, duals = solved
+            if case := self._case(given, duals):
+                return [case]
+            if given or not (cuts := dict(self._cuts(values))):
+                break
+            self._rows |= cuts
+        self._cases += 1
+        if self._cases > _MOST_CASES or (branch := self._branch(values)) is None:
+            return []
+        below = self.prove((*given, f"{branch[0]}<={branch[1]}"))
+        above = below and self.prove((*given, f"{branch[0]}>{branch[1]}"))
+        return above and below + above
+
+    def _case(self, given: tuple[str, ...], duals: dict[str, float]) -> Case | None:
+        """Round the dual values to the shortest rationals that prove the bound."""
+        for digits in (2, 5, 12):
+            case = Case(
+                given=given, multipliers={name: str(Fraction(f"{y:.{digits}e}")) for name, y in duals.items()}
+            )
+            if self._verifier.lower_bound(self._tier, case) >= self._target:
+                return case
+        return None
+
+    def _solve(self, given: tuple[str, ...]) -> tuple[Floats, dict[str, float]] | None:
+        if self._until.expired:
+            return None
+        model, cost = self._model, self._model.costs[self._tier]
+        rows = self._rows | {name: self._verifier.row(name, given) for name in given}
+        blocks = [
+            Row(dict.fromkeys(variables, 1), most) for variables, most in model.blocks if len(variables) > 1
+        ]
+        program, slack = integer_program.IntegerProgram(), len(model.upper)
+        program.upper = [*model.upper, 2**31]
+        # Only rows that exclude the empty plan can make the program infeasible.
+        elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
+        program.rows = [integer_program.Row(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
+        penalty = _PENALTY * max(map(abs, cost.values()), default=1)
+        found = program.minimise({**cost, slack: penalty}, (), self._until)
+        if found is None or found.values is None or found.duals is None:
+            return None
+        return found.values, {
+            name: -y for name, y in zip(rows, found.duals.tolist(), strict=False) if y < -1e-20
+        }
+
+    def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
+        """Yield the most violated rounding rows of each pool and priority."""
+        model = self._model
+        for pool in np.unique(model.pools).tolist():
+            priorities = sorted({model.cluster.pods[v].priority for v in victims_in(model, pool)})
+            for priority in priorities[:_PRIORITIES] or [0]:
+                if self._until.expired:
+                    return
+                rounding, violated = self._verifier.rounding(pool, priority), []
+                placed, credit = values[rounding.placed], values[rounding.evicted].sum() * np.array(_SLOPES)
+                for size in _sizes(rounding.demands[placed > _TOLERANCE]):
+                    if (limits := rounding.limits(size, _SLOPES)) is not None:
+                        excess = units(rounding.demands, size) @ placed - (credit + limits) / SCALE
+                        violated.append((excess.max(), size, _SLOPES[excess.argmax()]))
+                for amount, size, slope in sorted(violated, key=lambda cut: -cut[0])[:_SIZES]:
+                    if amount > 0.01:
+                        yield rounding.name(size, slope), rounding.row(size, slope)
+
+    def _branch(self, values: Floats) -> tuple[str, int] | None:
+        """Choose a fractional quantity: gangs first, then whole blocks, then single variables."""
+        plain = values.tolist()
+        totals = {name: sum(plain[x] for x in variables) for name, variables in self._model.sums.items()}
+        fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
+        name = min(
+            fractional,
+            key=lambda n: (not n.startswith("starts"), "#" in n, abs(totals[n] % 1 - 0.5)),
+            default=None,
+        )
+        return None if name is None else (name, math.floor(totals[name]))
+
+
+def _sizes(demands: Ints) -> Ints:
+    """Return the largest demands of each dimension, alone and with the rest of their pod's demand."""
+    found = []
+    for d, unit in enumerate(np.eye(demands.shape[1], dtype=np.int64)):
+        _, first = np.unique(demands[:, d], return_index=True)
+        found += [demands[first[-_SIZES:]] * unit, demands[first[-2:]]]
+    sizes = np.unique(np.concatenate(found), axis=0)
+    return np.asarray(sizes[sizes.any(axis=1)])

@@ -1,0 +1,102 @@
+"""Verify certificates with integer arithmetic, on rows that are rebuilt from the input."""
+
+from __future__ import annotations
+
+import re
+from fractions import Fraction
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...models import tiers
+from .program import Row
+from .relaxation import Relaxation
+from .rounding import Rounding
+from .topology_rows import add_topology_rows
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...framework.index.cluster import Cluster
+    from ...models.certificate import Case, Certificate
+    from ...models.plan import Tier
+
+_RATIONAL: Final = re.compile(r"\d{1,60}(/[1-9]\d{0,59})?")
+_CONDITION: Final = re.compile(r"(.+)(<=|>)(\d{1,18})")
+_ROUNDING: Final = re.compile(
+    r"rounding\[pool=(\d\d?),priority=(-?\d{1,10}),slope=(\d{1,9}),size=((?:\d{1,18}:)*\d{1,18})\]"
+)
+
+
+class InvalidCertificate(Exception):
+    """A certificate does not prove its bound."""
+
+
+def cost_of(tier: Tier, value: int) -> int:
+    """Convert between a tier's value and its cost, which is minimised."""
+    return -value if tiers.sense_of(tier.name) == "max" else value
+
+
+def certifiable(cluster: Cluster, tier: Tier) -> bool:
+    """Whether the relaxation describes a tier of a round."""
+    return cluster.dtype is np.int64 and cluster.n_nodes > 0 and bool(tiers.OF_LEVEL.fullmatch(tier.name))
+
+
+class Verifier:
+    """Takes the tiers of a plan in their order: `verify` one if it has a certificate, then `hold` it."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.model = Relaxation(cluster)
+        add_topology_rows(self.model)
+        self.rounding = cache(partial(Rounding, self.model))
+
+    def hold(self, tier: Tier) -> None:
+        """Consider only plans that are at least as good in this tier from now on."""
+        self.model.hold(tier.name, cost_of(tier, tier.value))
+        self.rounding.cache_clear()
+
+    def verify(self, tier: Tier, certificate: Certificate) -> None:
+        """Raise InvalidCertificate unless a certificate proves the tier's bound."""
+        if tier.bound is None or not certifiable(self.model.cluster, tier):
+            raise InvalidCertificate("the tier has no bound that a certificate can prove")
+        if not _exhaustive(certificate.cases):
+            raise InvalidCertificate("its cases do not cover every plan")
+        least = min(self.lower_bound(tier.name, case) for case in certificate.cases)
+        if least < cost_of(tier, tier.bound):
+            raise InvalidCertificate(f"it proves only {cost_of(tier, least)}")
+
+    def lower_bound(self, tier: str, case: Case) -> int:
+        """Return the least cost that a case's multipliers prove."""
+        for name, text in case.multipliers.items():
+            if not _RATIONAL.fullmatch(text):
+                raise InvalidCertificate(f"the multiplier of {name} is not a non-negative rational")
+        rows = [(self.row(name, case.given), Fraction(text)) for name, text in case.multipliers.items()]
+        return self.model.lower_bound(tier, rows)
+
+    def row(self, name: str, given: Sequence[str]) -> Row:
+        """Return a row of the relaxation, or one of the `given` conditions."""
+        model = self.model
+        if name in model.rows:
+            return model.rows[name]
+        if name in given and (match := _CONDITION.fullmatch(name)) and match[1] in model.sums:
+            sign, limit = (1, int(match[3])) if match[2] == "<=" else (-1, -int(match[3]) - 1)
+            return Row(dict.fromkeys(model.sums[match[1]], sign), limit)
+        if (match := _ROUNDING.fullmatch(name)) and int(match[1]) in model.pools:
+            size = np.array([int(amount) for amount in match[4].split(":")], dtype=np.int64)
+            if len(size) == len(model.dimensions) and size.any():
+                return self.rounding(int(match[1]), int(match[2])).row(size, int(match[3]))
+        raise InvalidCertificate(f"the input has no row {name}")
+
+
+def _exhaustive(cases: Sequence[Case]) -> bool:
+    """Whether the cases are the leaves of a tree of complementary conditions, `<=` before `>`."""
+    stack: list[tuple[str, ...]] = []
+    for case in cases:
+        path = case.given
+        while path and (last := _CONDITION.fullmatch(path[-1])) and last[2] == ">":
+            path = path[:-1]
+            if not stack or stack.pop() != (*path, f"{last[1]}<={last[3]}"):
+                return False
+        stack.append(path)
+    return stack == [()]

@@ -1,0 +1,84 @@
+"""Write the model of one tier, with the tiers above held, as a CP-SAT proto or as free-format MPS."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...encoders.build import build_problem
+from ...encoders.linear import HIGHEST, LOWEST
+from ...models.errors import KubestowError
+from ..bounds.lp_relaxation import linear, linear_origins
+from .round_model import RoundModel
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from ..options import SolveOptions
+    from ..plans.outcome import SolvedRound
+
+
+def require_format(path: str) -> None:
+    """Raise KubestowError unless a file name selects a format."""
+    if Path(path).suffix not in (".mps", ".pb", ".pbtxt"):
+        raise KubestowError(f"{path}: unknown model format; use .mps, .pb or .pbtxt")
+
+
+def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path: str) -> bytes:
+    """Return the content of a model file. Without a `tier` it is the first that has variables."""
+    model = RoundModel(build_problem(solved.cluster), options)
+    values = {t.name: t.value for t in solved.plan.tiers if t.name in model.goals}
+    names = list(values)
+    if not names:
+        raise KubestowError(f"{path}: the round has no pending pod, and so no model")
+    if (tier := tier or names[0]) not in names:
+        raise KubestowError(f"the model has no tier {tier!r}; choose one of {', '.join(names)}")
+    cp, goal = model.context.model, model.goals[tier]
+    for name in names[: names.index(tier)]:
+        model.fix(name, values[name])
+        cp.proto.constraints[model.constraints - 1].name = name
+    if path.endswith(".mps"):
+        return "".join(f"{line}\n" for line in _mps(model, tier)).encode()
+    (cp.maximize if goal.sense == "max" else cp.minimize)(goal.terms.expression())
+    with TemporaryDirectory() as folder:
+        file = Path(folder, f"model{Path(path).suffix}")
+        cp.export_to_file(str(file))
+        return file.read_bytes()
+
+
+def _mps(model: RoundModel, tier: str) -> Iterator[str]:
+    """Yield the lines. Enforced constraints become big-M rows, which are exact for integers."""
+    proto, goal, rows = model.context.model.proto, model.goals[tier], linear(model.rows)
+    stated = [c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])]
+    names = _unique(stated[r] or "row" for r in np.concatenate(linear_origins(model.rows)))
+    variables = _unique(variable.name or "x" for variable in proto.variables)
+    sides = list(zip(names, rows.floor.tolist(), rows.ceiling.tolist(), strict=True))
+    yield from (f"NAME {tier}", "OBJSENSE", f"    {goal.sense.upper()}", "ROWS", " N objective")
+    yield from (f" {'G' if high == HIGHEST else 'L'} {name}" for name, _, high in sides)
+    yield from ("COLUMNS", " MARKER 'MARKER' 'INTORG'")
+    columns, cost = rows.terms.transposed(len(variables)), model.cost(tier)
+    for x, variable in enumerate(variables):
+        yield f" {variable} objective {-cost[x] if goal.sense == 'max' else cost[x]}"
+        yield from (f" {variable} {names[r]} {a}" for r, a in zip(*columns.of(x), strict=True) if a)
+    yield from (" MARKER 'MARKER' 'INTEND'", "RHS", f" rhs objective {-goal.terms.constant}")
+    yield from (f" rhs {name} {low if high == HIGHEST else high}" for name, low, high in sides)
+    yield "RANGES"
+    yield from (
+        f" range {name} {high - low}" for name, low, high in sides if low != LOWEST and high != HIGHEST
+    )
+    yield "BOUNDS"
+    for variable, low, high in zip(variables, rows.low, rows.high, strict=True):
+        yield from (f" LO bound {variable} {low}", f" UP bound {variable} {high}")
+    yield "ENDATA"
+
+
+def _unique(names: Iterable[str]) -> list[str]:
+    found: dict[str, None] = {}
+    for name in names:
+        plain = re.sub(r"[^!-}]", "_", name)[:240]
+        found[f"{plain}~{len(found)}" if plain in found else plain] = None
+    return list(found)
