@@ -144,14 +144,14 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
     """Return why running pod i may not move, whatever other pods do; None if it may."""
     info = cluster.pods[i]
     pod, annotations = info.pod, info.pod.metadata.annotations
+    if is_daemon(pod) or is_mirror(pod):
+        return "daemon" if is_daemon(pod) else "mirror"
     volumes, factory = local_data(pod), _factory(cluster)
     template, owner = factory.owners.template(pod), factory.owners.of(pod)
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     heeded = not options.ignore_annotations
     selected = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[Stays, bool], ...] = (
-        ("daemon", is_daemon(pod)),
-        ("mirror", is_mirror(pod)),
         ("terminating", info.terminating),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),

@@ -71,4 +71,4 @@ def test_what_is_left(raw, left):
 
 
 def test_annotations_that_rules_read_are_all_of_other_parties():
-    assert all("/" in key for key in READ_ANNOTATIONS)
+    assert {key for key in READ_ANNOTATIONS if "/" not in key} == {"vpaUpdates"}

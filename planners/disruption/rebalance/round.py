@@ -157,7 +157,8 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
 
 def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
     """Return the running pods that a budget lets nobody evict, with the words for it."""
-    pods = [i for i in cluster.bound if covering(cluster, i) and why_not(cluster, i, options) is None]
+    closed = (i for i in cluster.bound if any(not budget.allowed for budget in covering(cluster, i)))
+    pods = [i for i in closed if why_not(cluster, i, options) is None]
     return {
         i: f"budget {budget.key} allows no disruption" for i, budget in never_evictable(cluster, pods).items()
     }

@@ -98,12 +98,12 @@ def answer(objects, offered, **more):
         ),
         pytest.param(
             [stands("a", "large"), stands("b", "large"), ONE.on("a"), ONE.named("q").on("b")],
-            [{**LARGE, "min": 1}],
+            [{**LARGE, "min": 2}],
             6,
             0,
             set(),
             0,
-            id="nodes of a group with a least number stay",
+            id="a group at its minimum keeps its nodes",
         ),
         pytest.param(
             [stands("a", "one", cpu="1"), stands("b", "one", cpu="1"), ONE.on("a"), ONE.named("q").on("b")],
