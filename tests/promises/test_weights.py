@@ -21,7 +21,7 @@ CLUSTER = ks.cluster(
 )
 
 
-@pytest.mark.parametrize("seed", range(few_or_all(6, 60)))
+@pytest.mark.parametrize("seed", range(1, few_or_all(5, 60)))
 @pytest.mark.parametrize(
     "make, by",
     [

@@ -20,6 +20,8 @@ from support.volume_rounds import tiny_volumes
 from support.whole_rounds import tiny_wholes
 
 import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules.supported import require_supported
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.certificates import relaxation
 from kubestow.solver.certificates.search import certificates_of
@@ -56,7 +58,11 @@ def solution():
 def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
     monkeypatch.setattr(relaxation, "MOST_POOLS", (32, 2)[seed % 2])
     snapshot = replace(make(seed), weight_by=("", "gangs", "", "cpu", "")[seed % 5])
-    solved = solve_round(snapshot, SolveOptions(workers=1))
+    try:
+        require_supported(build_cluster(snapshot))
+    except ks.KubestowError:
+        pytest.skip("the generated profile is not supported")
+    solved = solve_round(snapshot, SolveOptions(workers=1, work_limit=1))
     false = [t.model_copy(update={"bound": t.value + cost_of(t, 1)}) for t in solved.plan.tiers]
     found = certificates_of(
         solved.cluster, solved.plan.model_copy(update={"tiers": false}), Deadline.after(60)

@@ -38,7 +38,7 @@ from support.oracle.allotments import Allotments
 from support.oracle.exhaustive_devices import Devices
 from support.oracle.group_valuation import nodes_of_preemptors
 from support.oracle.tree_valuation import Trees
-from support.oracle.valuation import level_of, tiers_of
+from support.oracle.valuation import level_of, tiers_of, weight_of
 
 PRESENT, MARKED, OWED, PAID = range(4)
 """What has become of a possible victim; owed means gone without a preemptor so far."""
@@ -325,8 +325,10 @@ class _Search:
         )
         hoped = {f"scheduled[priority={level}]": -count for level, count in most.items()}
         hoped |= {f"evicted[priority={level},victim={q}]": count for (level, q), count in fewest.items()}
+        if self.cluster.snapshot.weight_by:
+            able = [i for c, members in enumerate(self.classes) if self.reach[c].any() for i in members]
+            hoped |= {f"weight[priority={p}]": -weight_of(self.cluster, able, p) for p in self.cluster.levels}
         # nothing is known of the points to come
-        hoped |= {name: -(10**12) for name in self.names if name.startswith("weight")}
         hoped["scores"] = -(10**9)
         return tuple(hoped.get(name, 0) for name in self.names) < self.best_costs
 
