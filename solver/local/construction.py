@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
     from ..bounds.capacities import Capacities
     from ..bounds.pool_relaxation import Selection
+    from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
     from .items import Item
     from .layout import Layout
@@ -83,8 +84,6 @@ def pack(
 ) -> list[Item]:
     """Evict the selected victims, and place the selected pods, the largest and most constrained first.
 
-    A node's usable capacity is the share of the remaining demand that its scarcest dimension can hold. Each
-    pod takes the node that loses least of it, so that no dimension strands another.
     Returns the selected pods that found no node. The layout needs a `repair` afterwards.
     """
     layout.restore([item.node if item.pinned else item.home for item in layout.items])
@@ -103,6 +102,19 @@ def pack(
     _spread_out(layout, capacities, [item for item in chosen if not item.gang], random, deadline)
     layout.commit()
     return [item for item in chosen if item.node == OUT and not item.gang and item.units]
+
+
+def usable_capacity_lost(free: Floats, demand: Floats, remaining: Floats) -> Floats:
+    """Rate nodes for a pod; lower is better, and infinite if it does not fit. `free` has shape (D, nodes).
+
+    A node's usable capacity is the share of the remaining demand that its scarcest dimension can hold. Losing
+    little of it keeps one dimension from stranding another.
+    """
+    asked = np.flatnonzero(demand)
+    scale = np.maximum(remaining[asked, None], 1)
+    shares = free[asked] / scale
+    kept = (shares - demand[asked, None] / scale).min(axis=0, initial=_PLENTY)
+    return np.where(kept >= 0, shares.min(axis=0, initial=_PLENTY) - _WORST_FIT * kept, np.inf)
 
 
 def _evict(layout: Layout, selection: Selection, random: Random) -> None:
@@ -133,13 +145,10 @@ def _spread_out(
         if deadline.expired:
             return
         demand, order = capacities.demand[item.kind], orders[item.region]
-        start, asked = _WINDOW * (random.randrange(len(order)) // _WINDOW), np.flatnonzero(demand)[:, None]
+        start = _WINDOW * (random.randrange(len(order)) // _WINDOW)
         for nodes in () if item.kind in hopeless else (order[start : start + _WINDOW], order):
-            scale = np.maximum(remaining[asked], 1)
-            shares = free[asked, nodes] / scale
-            kept = (shares - demand[asked] / scale).min(axis=0, initial=_PLENTY)
-            loss = np.where(kept >= 0, shares.min(axis=0, initial=_PLENTY) - _WORST_FIT * kept, np.inf)
-            best = nodes[np.argsort(loss, kind="stable")[: np.count_nonzero(kept >= 0)]]
+            loss = usable_capacity_lost(free[:, nodes], demand, remaining)
+            best = nodes[np.argsort(loss, kind="stable")[: np.count_nonzero(loss < np.inf)]]
             if (node := next((n for n in best.tolist() if layout.fits(item, n)), OUT)) != OUT:
                 layout.put(item, node)
                 free[:, node] -= demand

@@ -92,7 +92,9 @@ def rebalance(
     round_ = move_round(snapshot, wishes, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     rule = _rule(round_, problem, watch)
-    limit = options.time_limit * (1 - _WORDS_SHARE)
+    # Writing and replaying the answer takes about as long as everything up to here.
+    reserve = min(max(_WORDS_SHARE * options.time_limit, monotonic() - start), options.time_limit / 3)
+    limit = options.time_limit - reserve
     whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
     search = MoveSearch(problem, whole, progress, watch, start)
@@ -114,7 +116,7 @@ def rebalance(
         )
 
     def words() -> Rebalance:
-        until = Deadline(start if interrupted else start + options.time_limit)
+        until = Deadline(start if interrupted else start + limit + reserve / 2)
         plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, until)
         return Rebalance(
             instance=snapshot.name,

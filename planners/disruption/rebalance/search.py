@@ -10,16 +10,17 @@ from ....models.tiers import PREFERENCES
 from ....solver.backends.cpsat import cp_solver
 from ....solver.backends.interrupts import run_interruptibly
 from ....solver.deadline import OutOfTime, monotonic
+from ....solver.failures import contained
 from ....solver.search import phases
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.tier_run import TierRun
 from .decoding import outcome_of
 from .packed import packed
-from .starts import these_emptied
+from .starts import largest_first, these_emptied
 from .state import MoveState
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
     from ortools.sat.python import cp_model
 
@@ -31,6 +32,9 @@ if TYPE_CHECKING:
 _SUMS_LIMIT: Final = 5.0
 _PATTERN_SHARE: Final = 0.15
 _CHOICE_SHARE: Final = 0.2
+_CHOICE_GAP: Final = 0.002
+# Pod classes up to which node patterns are generated.
+_MOST_PRICED: Final = 400
 
 
 def relax(run: TierRun) -> None:
@@ -72,14 +76,14 @@ class MoveSearch:
         names = [t.name for t in state.incumbent.valuation.tiers]
         k = 0
         try:
-            if state.large:
-                self._pack()
-                self._add_up()
+            for step in self._steps_without_model():
+                with contained():
+                    step()
             while k < len(names) and not state.interrupted:
                 if state.closed(names[k]):
                     state.settle(names[k])
                     k += 1
-                elif state.seconds_left <= 0:
+                elif state.seconds_left <= 0 or state.too_large:
                     break
                 else:
                     k = state.reopen(k + self._solve(names, k))
@@ -89,6 +93,25 @@ class MoveSearch:
             state.interrupted = True
         for name in names[k:]:
             state.report_known(name)
+
+    def _steps_without_model(self) -> Iterator[Callable[[], None]]:
+        state = self.state
+        if not state.large:
+            return
+        yield self._empty_by_sums
+        if len(state.problem.classes) <= _MOST_PRICED:
+            yield self._pack
+        yield self._add_up
+
+    def _empty_by_sums(self) -> None:
+        """Empty the nodes that the aggregate relaxation frees."""
+        state, mobility = self.state, self.state.problem.mobility
+        assert mobility is not None
+        if mobility.most is None and tiers.FREE_NODES in state.sums.goals and state.seconds_left > 0:
+            solver = self._solver(min(_SUMS_LIMIT, _CHOICE_SHARE * state.seconds_left))
+            solver.parameters.relative_gap_limit = _CHOICE_GAP
+            moves = largest_first(state.problem, state.sums.freest((), solver), state.deadline)
+            state.offer(*outcome_of(state.problem, moves))
 
     def _pack(self) -> None:
         """Sharpen the sums by what fits a node in whole pods, and make a plan of such patterns."""

@@ -6,9 +6,12 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.dra.index import device_index
 from ....framework.moves.placement import place_replacements
+from ....framework.rules.spread import hard_constraints
 from ....framework.runs.packing import choose_node, first, tightest
 from ....framework.state.moves import Bind, Leave, Mark
+from ....solver.local.construction import usable_capacity_lost
 from ....solver.plans.apply import apply_moves
 from .value import free_nodes
 
@@ -19,7 +22,7 @@ if TYPE_CHECKING:
     from ....framework.runs.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
+    from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.deadline import Deadline
 
 
@@ -51,12 +54,10 @@ def one_at_a_time(
         if node in taken or len(pods) > most or mobility.at_floor(node, open_nodes):
             continue
         open_nodes[node] = False
-        trial = state.copy()
-        steps = emptied(problem, trial, pods, open_nodes, choose)
+        state, steps = _try_moving(problem, state, pods, open_nodes, choose)
         if steps is None:
             open_nodes[node] = True
             continue
-        state = trial
         moves += steps
         most -= len(pods)
         taken.update(step.node for step in steps if isinstance(step, Bind))
@@ -81,13 +82,70 @@ def these_emptied(problem: Problem, nodes: Sequence[int], until: Deadline) -> tu
             break
         if node not in wanted or len(pods) > most:
             continue
-        trial = state.copy()
-        steps = emptied(problem, trial, pods, open_nodes, tightest)
+        state, steps = _try_moving(problem, state, pods, open_nodes, tightest)
         if steps is not None:
-            state = trial
             moves += steps
             most -= len(pods)
     return tuple(moves)
+
+
+def largest_first(problem: Problem, nodes: Sequence[int], until: Deadline) -> tuple[Move, ...]:
+    """Empty a set of nodes together, moving the most constrained and the largest pods first.
+
+    If a pod finds no target, its node stays in use and takes other pods.
+    """
+    mobility, cluster = problem.mobility, problem.cluster
+    assert mobility is not None
+    state, home = problem.state.copy(), problem.state.node_of
+    in_use = np.ones(cluster.n_nodes, dtype=np.bool_)
+    in_use[list(nodes)] = False
+    cohorts: dict[int, list[int]] = {}
+    for pod, successor in mobility.successors.items():
+        cohorts.setdefault(mobility.rules.cohort.get(successor, successor), []).append(pod)
+    usage = np.column_stack((cluster.usage, np.ones(len(cluster.pods)))).astype(float)
+    left = usage[[pod for pod in mobility.successors if not in_use[home[pod]]]].sum(axis=0)
+    sizes = (usage[:, :-1] / np.maximum(left[:-1], 1)).sum(axis=1)
+
+    def choose(state: State, pod: int, targets: Ints) -> int:
+        if cluster.pods[pod].pod.spec.resource_claims:
+            return tightest(state, pod, targets)
+        free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
+        return int(targets[usable_capacity_lost(free[:, targets].astype(float), usage[pod], left).argmin()])
+
+    moves: list[Move] = []
+    for cohort in sorted(
+        cohorts.values(), key=lambda c: (not hard_constraints(cluster, c[0]), -sizes[c].sum())
+    ):
+        if until.expired:
+            break
+        if not (leaving := [pod for pod in cohort if not in_use[home[pod]]]):
+            continue
+        state, steps = _try_moving(problem, state, leaving, in_use, choose)
+        if steps is None and leaving != cohort:
+            state, steps = _try_moving(problem, state, cohort, in_use, choose)
+        in_use[home[leaving]] = steps is None
+        moves += steps or ()
+        left -= usage[leaving].sum(axis=0)
+    return tuple(moves)
+
+
+def _try_moving(
+    problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
+) -> tuple[State, list[Move] | None]:
+    """Move all of these pods or none; return the state afterwards, which may be the same object."""
+    assert problem.mobility is not None
+    devices = device_index(problem.cluster)
+    if devices is not None and any(map(devices.asks, pods)):  # a released claim cannot simply be restored
+        trial = state.copy()
+        steps = emptied(problem, trial, pods, within, choose)
+        return (state if steps is None else trial), steps
+    if (steps := emptied(problem, state, pods, within, choose)) is None:
+        for pod in reversed(pods):
+            if state.node_of[successor := problem.mobility.successors[pod]] >= 0:
+                state.take_back(successor)
+            if state.node_of[pod] < 0:
+                state.place(pod, int(problem.state.node_of[pod]))
+    return state, steps
 
 
 def emptied(

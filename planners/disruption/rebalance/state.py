@@ -48,13 +48,18 @@ class MoveState(SearchState):
         return Packing(self.problem, self.sums)
 
     @property
+    def too_large(self) -> bool:
+        """Whether a model of all nodes would cost more time and memory than it can repay."""
+        return self.decisions > self.params.most_modelled // 2
+
+    @property
     def best_end(self) -> State:
         """The state in which the best plan ends."""
         return end_state(self.problem.cluster, self.incumbent.best)
 
     def trivial_bound(self, name: str) -> int:
         """Return the end of a tier's range: what holds of every plan."""
-        if self._model is None and (self.interrupted or self.seconds_left <= 0):
+        if self._model is None and (self.interrupted or self.seconds_left <= 0 or self.too_large):
             return self._bound_without_model(name)
         goal = self.model.goals.get(name)
         if goal is None:  # nobody may move or come

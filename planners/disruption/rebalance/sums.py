@@ -38,6 +38,7 @@ from ....encoders.terms import Goal, Terms
 from ....framework.vocabulary import names
 from ....models import tiers
 from ....solver.backends import cpsat
+from ....solver.bounds.capacities import capacities_of
 from ....solver.bounds.sums import Sums
 from .evenness import least_squares
 
@@ -127,7 +128,10 @@ class MoveSums(Sums):
         goal = self.goals.get(tiers.PRICE) or self.goals[tiers.FREE_NODES]
         model = self.model.clone()
         self.hold(held, model)
-        model.minimize((1 if goal.sense == "min" else -1) * goal.terms.expression())
+        cost, moves = Terms().extend(goal.terms, 1 if goal.sense == "min" else -1), self.goals[tiers.MOVES]
+        if goal.high * (moves.high + 1) < 2**53:
+            cost = Terms().extend(cost, moves.high + 1).extend(moves.terms)
+        model.minimize(cost.expression())
         if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
             return []
         return [node for node, literal in self.free.items() if solver.boolean_value(literal)]
@@ -161,6 +165,7 @@ class MoveSums(Sums):
         for inside, load in self._sets():
             for free, taken in zip(room, load, strict=True):
                 self._row(inside, free, taken)
+        self._add_counted_capacities()
         gone, count, paid = Terms(), Terms(), Terms()
         for node, literal in self.free.items():
             gone.add(literal, 1, int(here[node]))
@@ -174,6 +179,23 @@ class MoveSums(Sums):
             self.goals[tiers.PRICE] = Goal(tiers.PRICE, "min", paid, paid.low, paid.high)
         self.goals[tiers.FREE_NODES] = Goal(tiers.FREE_NODES, "max", count, 0, count.high)
         self.goals[tiers.MOVES] = Goal(tiers.MOVES, "min", gone, 0, gone.high)
+
+    def _add_counted_capacities(self) -> None:
+        """Add a row for each dimension of `capacities_of`, which include devices and attached volumes."""
+        problem = self._problem
+        if not problem.fits_in_64_bits:
+            return
+        capacities = capacities_of(problem)
+        room, taken = (
+            np.maximum(capacities.free, 0).T.astype(object),
+            np.zeros(len(capacities.free), dtype=object),
+        )
+        for index, victims in leavers_of(problem).items():
+            for v in victims:
+                room[v.node] += capacities.release[v.index] * v.size
+                taken += np.minimum(capacities.release[v.index], capacities.demand[index]) * v.size
+        for amounts, total in zip(room.T, taken, strict=True):
+            self._row(amounts > 0, amounts, total)
 
     @cached_property
     def room(self) -> Ints:
