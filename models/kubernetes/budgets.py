@@ -86,14 +86,18 @@ def fill_status(
     if all(_has_status(budget) for budget in budgets):
         return tuple(budgets)
     by_namespace: dict[str, list[Pod]] = {}
+    by_label: dict[tuple[str, str, str], list[Pod]] = {}
     for pod in pods:
-        by_namespace.setdefault(pod.namespace, []).append(pod)
-    return tuple(
-        budget
-        if _has_status(budget)
-        else _with_status(budget, by_namespace.get(budget.namespace, ()), scales, now)
-        for budget in budgets
-    )
+        by_namespace.setdefault(namespace := pod.namespace, []).append(pod)
+        for key, value in pod.metadata.labels.items():
+            by_label.setdefault((namespace, key, value), []).append(pod)
+
+    def candidates(budget: PodDisruptionBudget) -> list[Pod]:
+        labels = budget.spec.selector.match_labels.items() if budget.spec.selector else ()
+        lists = (by_label.get((budget.namespace, key, value), []) for key, value in labels)
+        return min(lists, key=len, default=by_namespace.get(budget.namespace, []))
+
+    return tuple(b if _has_status(b) else _with_status(b, candidates(b), scales, now) for b in budgets)
 
 
 def _has_status(budget: PodDisruptionBudget) -> bool:

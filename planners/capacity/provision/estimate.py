@@ -57,6 +57,7 @@ class Filters:
 
     def __init__(self, market: Market, limits: Limits) -> None:
         self._market, self._limits = market, limits
+        self._last: Cluster | None = None
 
     def settle(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
         """Place pods where there is room; return all that are placed, and those that are left."""
@@ -83,7 +84,7 @@ class Filters:
             if more <= there:
                 break
             now = (*counts[:offer], more, *counts[offer + 1 :])
-            names = self._market.bought(now).nodes[offer]
+            names = self._market.names(now)[offer]
             cluster, state = self._cluster(now, {**placed, **taken})
             new = [cluster.node_index[name] for name in names[there:]]
             rest = [i for i in cluster.pending if cluster.pods[i].key in wanted and state.node_of[i] < 0]
@@ -104,7 +105,7 @@ class Filters:
 
     def _cluster(self, counts: Counts, placed: Placed) -> tuple[Cluster, State]:
         """Return the cluster with nodes bought, and pods on them."""
-        cluster = build_cluster(self._market.bought(counts).snapshot)
+        cluster = self._last = build_cluster(self._market.bought(counts).snapshot, like=self._last)
         state = State.initial(cluster)
         for i in cluster.pending:
             node = placed.get(cluster.pods[i].key)
@@ -191,7 +192,7 @@ class Estimator:
         Of many offers they are the best ones by sums alone.
         """
         sample, offers = self._sample, self._market.catalogue.offers
-        if len(offers) <= TRIED:
+        if len(offers) <= TRIED and (self._tally or len(pods) <= ONE_BY_ONE):
             return [(k, 1) for k in range(len(offers))], True
         problem, wanted = sample.problem, {*pods}
         number = [sum(problem.cluster.pods[i].key in wanted for i in cls.pods) for cls in problem.classes]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
@@ -54,6 +54,12 @@ class Limits:
 
     catalogue: Catalogue
     budget: int | None
+
+    def one_more(self, offers: Iterable[int], counts: Counts) -> Counts:
+        """Add a node of the offer that has fewest, if the limits allow any of them."""
+        possible = [k for k in offers if self.allowed(k, counts, counts[k] + 1) > counts[k]]
+        chosen = min(possible, key=counts.__getitem__, default=None)
+        return tuple(n + (k == chosen) for k, n in enumerate(counts))
 
     def allowed(self, offer: int, counts: Counts, wanted: int) -> int:
         """Return the most nodes of an offer, up to those wanted, that limits and money allow."""

@@ -12,14 +12,18 @@ from typing import TYPE_CHECKING, Final
 from ....models import tiers
 from ....models.errors import KubestowError, is_interrupt
 from ....models.inputs.purchases import money
-from ....solver.deadline import NEVER, Deadline
+from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.objective import TierValue
-from .estimate import EXPANDERS, Estimator
+from ....solver.search.state import decisions
+from .estimate import EXPANDERS, ONE_BY_ONE, Estimator
 from .large import draft_purchases
 from .master import NODES, PRICE, Master
+from .order import Limits
+from .plain import is_plain
 from .proposals import combined, exhaust, values
 from .sample import sample
 from .sums import Sums, kinds_of, without_dominated
+from .top_up import topped_up
 from .trial import worth
 
 if TYPE_CHECKING:
@@ -40,6 +44,9 @@ _SHARE_OF_TRIAL: Final = 0.25
 _SHARE_OF_SUMS: Final = 0.25
 _SHARE_OF_FIRST_SUMS: Final = 0.1
 _SHARE_OF_REST: Final = 0.2
+# The share for a purchase from the sums in a large round, and the least time for a bound.
+_SHARE_OF_FIRST: Final = 0.4
+_LEAST_SECONDS: Final = 0.5
 
 
 @dataclass
@@ -88,32 +95,74 @@ class _Search:
         self._until = until
         self._begin = begin
         self._least = least_of(market, budget)
+        self._ideal: dict[str, int] = {}
         self._bounds: dict[Counts, dict[str, int]] = {}
-        self._found = Found(self._tried(self._least))
+        self._begin("one node of each group")
+        self._samples = sample(market) if market.waiting and market.catalogue.offers else None
+        self._general = (
+            self._samples is not None and len(market.waiting) > ONE_BY_ONE and not is_plain(self._samples)
+        )
+        first = self._least if self._samples is None else self._presolve(self._samples)
+        start = monotonic()
+        self._found = Found(self._tried(first, share=_SHARE_OF_FIRST if self._general else _SHARE_OF_TRIAL))
+        self._trial_seconds = monotonic() - start
+
+    def _presolve(self, samples: Sample) -> Counts:
+        """Stop expecting the pods that no node can take; return the first purchase to try."""
+        market, problem = self._market, samples.problem
+        market.expect_only(
+            problem.cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods
+        )
+        if not self._general:
+            return self._least
+        sums = self._sums_of(samples, self._most(samples))
+        found = sums.bounds((0,) * len(market.levels), self._until.fraction(_SHARE_OF_FIRST_SUMS))
+        self._ideal = found.bounds
+        return sums.purchase(found, self._least, Limits(market.catalogue, self._budget))
+
+    def _sums_of(self, samples: Sample, most: Counts) -> Sums:
+        kinds = without_dominated(kinds_of(samples, self._market, most), samples.sizes)
+        return Sums(samples, self._market, kinds, self._budget)
+
+    def _has_time(self) -> bool:
+        """Whether another round can be solved in time; small and plain rounds always can."""
+        return not self._general or (
+            self._until.remaining > self._trial_seconds and not self._found.interrupted
+        )
+
+    def _top_up(self, samples: Sample) -> None:
+        """Add nodes for the pods that the best purchase leaves pending, as long as that helps."""
+        limits = Limits(self._market.catalogue, self._budget)
+        while self._has_time():
+            best = self._found.best
+            counts = topped_up(samples, best, limits)
+            if counts == best.counts or self._offer(counts, share=_SHARE_OF_FIRST) is not self._found.best:
+                return
 
     def run(self) -> Found:
         """Search until the best purchase is proven, or time is up."""
         found = self._found
         try:
-            if not self._market.waiting or not self._market.catalogue.offers:
+            if (samples := self._samples) is None:
                 found.bounds = self._values() if found.best.proven else {}
                 return found
-            self._begin("one node of each group")
-            samples = sample(self._market)
+            if self._general:
+                self._top_up(samples)
             orders, most = self._orders(samples), self._most(samples)
             prices = [self._market.catalogue.price(counts) for counts in orders.values()]
             large = self._size(samples, self._at(most, min(prices, default=None))) > _LARGEST_MASTER
-            first = large and self._budget is None
+            first = large and self._budget is None and not self._general
             if first:  # an order that costs more than what places all pods is tried soon
                 self._summed(samples, most, self._market.most, _SHARE_OF_FIRST_SUMS)
                 self._by_blueprints(samples, most)
             self._try_out(orders)
             master = self._small_enough(samples, most)
-            if master is None and not first:
+            if master is None and not first and not self._general:
                 self._by_blueprints(samples, most)
             self._sums(samples, most, exact=master is not None)
             if master is not None and found.bounds != self._values():
                 self._exactly(master)
+            self._bound_price(samples, most)
         except BaseException as error:
             if not is_interrupt(error):
                 raise
@@ -137,7 +186,7 @@ class _Search:
         """Return what an autoscaler orders, as far as that is found out in time."""
         estimator = Estimator(self._market, samples, self._least, self._budget)
         orders: dict[Expander, Counts] = {}
-        for expander in EXPANDERS:
+        for expander in EXPANDERS if self._has_time() else ():
             self._begin(f"what an autoscaler orders ({expander})")
             until = self._until.fraction(_SHARE_OF_ORDER)
             counts = estimator.order(expander, NEVER if estimator.small else until)
@@ -148,6 +197,8 @@ class _Search:
     def _try_out(self, orders: Mapping[Expander, Counts]) -> None:
         """Try orders; by kube-scheduler alone where they cost more than what places all pods."""
         for expander, counts in orders.items():
+            if not self._has_time():
+                return
             self._begin(f"the round after an order ({expander})")
             best = self._found.best
             behind = worth(self._market.most, self._market.catalogue.price(counts), sum(counts)) > best.worth
@@ -189,9 +240,7 @@ class _Search:
     def _summed(self, samples: Sample, most: Counts, placed: Counts, share: float) -> dict[str, int]:
         """Search the bounds by sums of what is placed, and of the price of that; return the best known."""
         self._begin("a bound by sums")
-        kinds = without_dominated(kinds_of(samples, self._market, most), samples.sizes)
-        sums = Sums(samples, self._market, kinds, self._budget)
-        found = sums.bounds(placed, self._until.fraction(share)).bounds
+        found = self._sums_of(samples, most).bounds(placed, self._until.fraction(share)).bounds
         before = self._bounds.get(placed, {})
         known = self._bounds[placed] = {**before, **found}
         if PRICE in known:
@@ -201,22 +250,23 @@ class _Search:
     def _sums(self, samples: Sample, most: Counts, *, exact: bool) -> None:
         """Bound what is placed, and what it costs to place so much."""
         best, reached = self._found.best, self._values()
-        known = self._summed(samples, most, best.placed, _SHARE_OF_SUMS if exact else 1.0)
-        bounds = self._found.bounds = {}
-        for level, most_of_level in zip(self._market.levels, self._market.most, strict=True):
-            name = tiers.scheduled(level)
-            bound = most_of_level if reached[name] == most_of_level else known.get(name)
-            if bound is None:
-                return
-            bounds[name] = bound
-            if bound > reached[name]:
-                return
-        for name in (PRICE, NODES):
-            if name not in known:
-                return
-            bounds[name] = known[name]
+        share = _SHARE_OF_SUMS if exact or self._general else 1.0
+        known = self._ideal
+        if NODES not in known:
+            known = known | self._summed(samples, most, best.placed, share)
+        names = map(tiers.scheduled, self._market.levels)
+        bounds = self._found.bounds = {**dict(zip(names, self._market.most, strict=True)), PRICE: 0, NODES: 0}
+        for name in bounds:  # a bound of the sums assumes that the tiers above are at theirs
+            bounds[name] = known.get(name, bounds[name])
             if bounds[name] != reached[name]:
-                return
+                break
+
+    def _bound_price(self, samples: Sample, most: Counts) -> None:
+        """Bound the price of placing what the final purchase places, if the tiers above left it open."""
+        found = self._found
+        if found.best.price and not found.bounds.get(PRICE) and not found.interrupted:
+            until = max(self._until.fraction(_SHARE_OF_SUMS), Deadline.after(_LEAST_SECONDS))
+            found.bounds[PRICE] = self._sums_of(samples, most).bound_price(found.best.placed, until)
 
     def _at(self, most: Counts, price: int | None) -> Counts:
         """Leave out nodes that together cost more than a price."""
@@ -238,7 +288,8 @@ class _Search:
         best = self._found.best
         # where all are placed, what costs more is no better
         useful = self._at(most, best.price if best.placed == self._market.most else None)
-        large = self._size(samples, useful) > _LARGEST_MASTER
+        large = self._size(samples, useful) > _LARGEST_MASTER or not self._has_time()
+        large |= self._general and decisions(samples.problem) > _LARGEST_MASTER
         return None if large else Master(self._market, useful, self._budget)
 
     def _exactly(self, master: Master) -> None:

@@ -7,13 +7,13 @@ With whole numbers x_k of nodes of a kind k and z_ck of pods of class c on them:
 
 The nodes of the cluster that take the same classes are one node together. Each row is a sum of rows
 of the model node by node, so what is proven here holds of every plan, whatever else its pods ask for. Spread,
-affinity, groups and devices are left out, and which offer of a kind is bought.
+affinity and groups are left out, and which offer of a kind is bought.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from ortools.sat.python import cp_model
@@ -24,17 +24,25 @@ from ....framework.vocabulary import names
 from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.backends.sparse_rows import rows_of
+from ....solver.bounds.capacities import capacities_of
 from ....solver.bounds.lp_relaxation import relaxed
+from ....solver.bounds.pool_relaxation import node_pools
 from .master import NODES, PRICE
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
+    from ....encoders.problem import PodClass, Problem
     from ....framework.vocabulary.arrays import Ints
     from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
+    from .order import Limits
     from .sample import Sample
     from .trial import Counts, Market
+
+
+# Pairs of a class and a kind of existing node beyond which nodes are gathered by pool.
+_MOST_PAIRS: Final = 4_000
 
 
 @dataclass
@@ -59,22 +67,37 @@ class Kind:
     most: int
 
 
+def amounts(problem: Problem) -> tuple[Ints, Ints]:
+    """Return the free capacity (D, N) and the demand of each class (C, D), pod slots aside."""
+    if not problem.fits_in_64_bits:
+        asked = [[0 if r in c.served else n for r, n in enumerate(c.request)] for c in problem.classes]
+        return np.maximum(problem.most_free, 0), np.array(asked, dtype=object)
+    capacities = capacities_of(problem)
+    free = np.maximum(capacities.free, 0)
+    for v in problem.victims:
+        free[:, v.node] += capacities.release[v.index] * v.size
+    return free - free % np.gcd.reduce(capacities.demand, axis=0)[:, None], capacities.demand
+
+
 def kinds_of(sample: Sample, market: Market, most: Counts) -> list[Kind]:
-    """Gather nodes of offers by what they have, cost and take; the cluster's by which classes they take."""
-    problem = sample.problem
+    """Gather offers by capacity, price and classes; existing nodes by their classes, or else by pool."""
+    problem, (free, _) = sample.problem, amounts(sample.problem)
     found: dict[Hashable, Kind] = {}
     takes = sample.takes(sample.nodes)
     for k, (node, n, offer) in enumerate(zip(sample.nodes, most, market.catalogue.offers, strict=True)):
-        room, slots = np.maximum(problem.free_now[:, node], 0), max(0, int(problem.slots_now[node]))
+        room, slots = free[:, node], max(0, int(problem.slots_now[node]))
         if n and takes[:, k].any():
             key = (offer.price, tuple(room.tolist()), slots, takes[:, k].tobytes())
             kind = found.setdefault(key, Kind([], offer.price, room, slots, takes[:, k], 0))
             kind.most += n
             kind.offers.append(k)
     takes = sample.takes(sample.here)
+    keys: list[Hashable] = [(column > 0).tobytes() for column in takes.T]
+    if len(set(keys)) * len(takes) > _MOST_PAIRS:
+        keys = node_pools(problem)[sample.here].tolist()
     for k, node in enumerate(sample.here):
-        room, slots = np.maximum(problem.most_free[:, node], 0), max(0, int(problem.most_slots[node]))
-        kind = found.setdefault((takes[:, k] > 0).tobytes(), Kind([], 0, 0 * room, 0, 0 * takes[:, k], 1))
+        room, slots = free[:, node], max(0, int(problem.most_slots[node]))
+        kind = found.setdefault(keys[k], Kind([], 0, 0 * room, 0, 0 * takes[:, k], 1))
         kind.room, kind.slots, kind.takes = kind.room + room, kind.slots + slots, kind.takes + takes[:, k]
     return list(found.values())
 
@@ -108,8 +131,22 @@ class Sums:
     """The model of kinds."""
 
     def __init__(self, sample: Sample, market: Market, kinds: Sequence[Kind], budget: int | None) -> None:
-        self._market, self._kinds = market, kinds
-        self._classes = sample.problem.classes
+        self._market = market
+        demand = amounts(sample.problem)[1].tolist()
+        equivalent: dict[Hashable, list[PodClass]] = {}
+        for cls in sample.problem.classes:
+            usable = tuple(bool(kind.takes[cls.index]) for kind in kinds)
+            apart = cls.index if len(demand) * len(kinds) <= _MOST_PAIRS else None
+            equivalent.setdefault((apart, cls.priority, cls.bounded, usable, *demand[cls.index]), []).append(
+                cls
+            )
+        merged = list(equivalent.values())
+        self._classes = [replace(each[0], pods=tuple(i for c in each for i in c.pods)) for each in merged]
+        self._demand = [demand[cls.index] for cls in self._classes]
+        self._kinds = kinds = [
+            replace(kind, takes=np.array([sum(kind.takes[c.index] for c in each) for each in merged]))
+            for kind in kinds
+        ]
         self.model = cp_model.CpModel()
         self.bought = [self.model.new_int_var(0, kind.most, f"x[{k}]") for k, kind in enumerate(kinds)]
         self._on = {
@@ -161,7 +198,7 @@ class Sums:
         columns = [*(self._on[c, k] for c, _ in bounded), x]
         uppers = [*(self._most(c, k) for c, _ in bounded), kind.most]
         for r, free in enumerate(kind.room.tolist()):
-            asked = [0 if r in cls.served else int(cls.request[r]) for _, cls in bounded]
+            asked = [self._demand[c][r] for c, _ in bounded]
             if any(asked):
                 add_at_most(self.model, [*asked, -int(free)], columns, uppers, 0, name=f"room[{k},{r}]")
         add_at_most(self.model, [1] * len(bounded) + [-kind.slots], columns, uppers, 0)
@@ -174,9 +211,9 @@ class Sums:
         A level of which all is placed needs no search. The price has a bound where all levels before it have
         been found to allow no more.
         """
-        goals = []
+        goals: list[Goal] = []
         for goal, n, most in zip(self.levels, placed, self._market.most, strict=True):
-            if n == most:
+            if n == most and not goals:  # holding a lower level would cut off plans that place more above
                 self.model.add(goal.terms.expression() >= n)
             else:
                 goals.append(goal)
@@ -185,6 +222,23 @@ class Sums:
         if floor is not None:
             found.bounds[PRICE] = max(0, floor, found.bounds.get(PRICE, 0))
         return found
+
+    def bound_price(self, placed: Counts, until: Deadline) -> int:
+        """Bound the price of placing at least so many pods of each level."""
+        for goal, n in zip(self.levels, placed, strict=True):
+            self.model.add(goal.terms.expression() >= n)
+        floor = self._relaxed(until) or 0
+        found = solve_lexicographic(self.model, [self.price], self._market.options, until)
+        return max(floor, found.bounds.get(PRICE, 0))
+
+    def purchase(self, found: LexicographicResult, least: Counts, limits: Limits) -> Counts:
+        """Return the purchase of a solution, with the nodes of a kind spread evenly over its offers."""
+        counts = least
+        for kind, variable in zip(self._kinds, self.bought, strict=True):
+            wanted = 0 if found.solution is None else found.solution[variable.index]
+            for _ in range(wanted - sum(least[k] for k in kind.offers)):
+                counts = limits.one_more(kind.offers, counts)
+        return counts
 
     def _relaxed(self, until: Deadline) -> int | None:
         """Return the bound of the price by the linear relaxation."""

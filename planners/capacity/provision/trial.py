@@ -158,8 +158,12 @@ class Market:
 
     @cached_property
     def most(self) -> Counts:
-        """How many pods there are of each level."""
+        """An upper bound on the placed pods of each level."""
         return self._by_level(self.waiting)
+
+    def expect_only(self, pods: Iterable[str]) -> None:
+        """Lower `most` to these pods, because no node and no offer can take the others."""
+        self.most = self._by_level(pods)
 
     def _by_level(self, pods: Iterable[str]) -> Counts:
         found = Counter(self.waiting[pod] for pod in pods if pod in self.waiting)

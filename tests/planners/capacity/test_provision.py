@@ -258,3 +258,22 @@ def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
     in_numbers, filtered = orders(market, None, expander, monkeypatch)
     assert in_numbers == filtered
     assert sum(in_numbers) > 3
+
+
+def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
+    apart = pod("apart").label(app="y").anti("hostname").times(3)
+    snapshot = cluster(HALF.times(104), apart, pod("lost").select(zone="gone"))
+    answer = provision(snapshot, groups(SMALL, of("large", "4", 1.7)), changed_by, options=OPTIONS)
+    assert (answer.status, answer.waiting) == ("OPTIMAL", ("default/lost",))
+    assert answer.purchase.price == pytest.approx(13 * 1.7)
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(6, 80)))
+def test_starting_from_the_relaxation_finds_the_exhaustive_optimum(seed, monkeypatch):
+    monkeypatch.setattr(search_module, "ONE_BY_ONE", 0)
+    monkeypatch.setattr(search_module, "is_plain", lambda samples: False)
+    round_ = tiny_purchase(seed)
+    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    if (best := best_worth(round_)) is None:
+        pytest.skip("the minimum of a group cannot be bought")
+    assert search(market, round_.budget, Deadline.after(600), lambda words: None).best.worth == best
