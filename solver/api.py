@@ -165,6 +165,8 @@ _QUICK_POLISH: Final = 2.0
 # The share of the time limit that certificates get even after it, and the seconds that their rows take.
 _CERTIFY_SHARE: Final = 0.03
 _CERTIFY_PER_POD: Final = 3e-5
+# Seconds that certificates may take after a short search, within the time limit.
+_CERTIFY_SECONDS: Final = 6.0
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
 
@@ -248,7 +250,7 @@ class _Round:
         begin, interrupted, found = monotonic(), False, []
         with self._limited():
             limit, spent = self._options.time_limit, monotonic() - self._start
-            seconds = min(max(2.0, spent / 4), max(limit - spent, _CERTIFY_SHARE * limit))
+            seconds = min(max(_CERTIFY_SECONDS, spent / 4), max(limit - spent, _CERTIFY_SHARE * limit))
             if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
                 return plan
             try:
