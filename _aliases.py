@@ -263,6 +263,7 @@ RENAMED: Final[dict[str, str]] = {
     "framework.cycle.candidate_cost:Harm": "CandidateCost",
     "framework.cycle.candidate_cost:harm_of": "cost_of",
     "framework.cycle.nominated_pods:Crowding": "NominatedPods",
+    "framework.workload.preemption:preempt_for_group": "framework.workload.placing:preempt_for_group",
     "framework.cycle:Cycle": "framework.cycle.cycle:Cycle",
     "framework.cycle:Outcome": "framework.cycle.cycle:Outcome",
     "framework.cycle:apply": "framework.cycle.cycle:apply",

@@ -50,7 +50,8 @@ class Cluster(Shown):
         snapshot = self.snapshot
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items()))
         ignored = [f"kinds that play no part: {kinds}"] if kinds else []
-        return (*ignored, *snapshot.notes, *missing_kinds(snapshot), *overlooked_parents(snapshot))
+        detected = [snapshot.release_note] if snapshot.release_note else []
+        return (*detected, *ignored, *snapshot.notes, *missing_kinds(snapshot), *overlooked_parents(snapshot))
 
     def report(self) -> RenderableType:
         """Return a line: nodes and pods."""
@@ -88,7 +89,7 @@ class Cluster(Shown):
 def load(
     source: str | Path,
     *,
-    kube_version: str = DEFAULT_KUBE_VERSION,
+    kube_version: str | None = None,
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
@@ -100,8 +101,8 @@ def load(
     ----------
     source : str or Path
         A file or folder of manifests, or the name of a bundled instance.
-    kube_version : str
-        Whose kube-scheduler: 1.34, 1.36 or 1.37.
+    kube_version : str, optional
+        The kube-scheduler release, 1.33 to 1.37. Default: the API server's, the newest kubelet's, or 1.36.
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default.
     expand : bool
@@ -121,7 +122,7 @@ def load(
     from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
-    version = release(kube_version)
+    version = None if kube_version is None else release(kube_version)
     snapshot = load_snapshot(
         [catalogue.locate(str(source))],
         now=now,
@@ -129,14 +130,14 @@ def load(
         feature_gates=FeatureGates.parse(feature_gates),
         watch=watch,
     )
-    return Cluster(replace(snapshot, name=str(source), kube_version=version))
+    return _loaded(replace(snapshot, name=str(source)), version)
 
 
 def live(
     *,
     context: str = "",
     kubeconfig: str = "",
-    kube_version: str = DEFAULT_KUBE_VERSION,
+    kube_version: str | None = None,
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
@@ -160,7 +161,7 @@ def live(
     from ..models.kubernetes.features import FeatureGates
 
     text("feature_gates", feature_gates)
-    version = release(kube_version)
+    version = None if kube_version is None else release(kube_version)
     snapshot = live_snapshot(
         Target(context, kubeconfig),
         now=now,
@@ -168,7 +169,11 @@ def live(
         feature_gates=FeatureGates.parse(feature_gates),
         watch=watch,
     )
-    return Cluster(replace(snapshot, kube_version=version))
+    return _loaded(snapshot, version)
+
+
+def _loaded(snapshot: Snapshot, version: KubeVersion | None) -> Cluster:
+    return Cluster(replace(snapshot, kube_version=version, release_note="") if version else snapshot)
 
 
 def cluster(

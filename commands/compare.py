@@ -118,7 +118,7 @@ def compare(
         raise click.UsageError("--against and --without-evictions do not go together")
     if against is not None and fail_on_regression:
         raise click.UsageError("--against and --fail-on-regression do not go together")
-    if against == choices["kube_version"]:
+    if against is not None and against == choices["kube_version"]:
         raise click.UsageError(f"--against takes another release than --kube-version {against}")
     if against is not None:
         with operation(instances, choices) as (cluster, search):

@@ -118,7 +118,7 @@ kube_version_option = click.option(
     show_default=True,
     callback=parse_kube_version,
     shell_complete=complete_kube_version,
-    help="Whose kube-scheduler: 1.34, 1.36 or 1.37 (docs/releases.md).",
+    help="The kube-scheduler release, 1.33 to 1.37 (docs/releases.md).",
 )
 input_options = options(
     click.option(
@@ -131,7 +131,13 @@ input_options = options(
         default="",
         help="Switch off what the input uses.",
     ),
-    kube_version_option,
+    click.option(
+        "--kube-version",
+        metavar="VERSION",
+        callback=parse_kube_version,
+        shell_complete=complete_kube_version,
+        help="The kube-scheduler release, 1.33 to 1.37.  [default: the cluster's, else 1.36]",
+    ),
     click.option(
         "--format",
         "input_format",
@@ -302,7 +308,7 @@ def _openb(files: Sequence[str], choices: Mapping[str, Any], watch: ProgressList
         OpenbOptions.parse(choices["format_options"]),
     )
     snapshot = load_openb(files[0], files[1], wanted, now=choices["now"], feature_gates=gates, watch=watch)
-    return Cluster(replace(snapshot, kube_version=choices["kube_version"]))
+    return Cluster(replace(snapshot, kube_version=choices["kube_version"] or snapshot.kube_version))
 
 
 def live_cluster(choices: Mapping[str, Any], gates: FeatureGates) -> Snapshot:

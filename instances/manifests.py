@@ -26,6 +26,7 @@ from ..models.kubernetes.controllers import (
     StatefulSet,
 )
 from ..models.kubernetes.features import FeatureGates
+from ..models.kubernetes.kube_version import detect_release
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
@@ -161,7 +162,13 @@ def _assemble(
         stateful_sets=objects.of(StatefulSet),
         replication_controllers=objects.of(ReplicationController),
     )
+    release, release_note = detect_release(
+        (info.server_version for info in objects.of(SnapshotInfo)),
+        (node.status.node_info.kubelet_version for node in objects.of(Node) if node.status.node_info),
+    )
     snapshot = Snapshot(
+        kube_version=release,
+        release_note=release_note,
         name=name,
         now=now.astimezone(UTC),
         feature_gates=feature_gates or FeatureGates(),

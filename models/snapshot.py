@@ -59,6 +59,8 @@ class Snapshot:
         The time of the round (UTC): ``--now``, else the newest timestamp in the input, else the epoch.
     kube_version : KubeVersion
         Whose kube-scheduler is rebuilt.
+    release_note : str
+        How `kube_version` was detected; empty if it was chosen or is the default.
     limits : EvictionLimits
         What a round may evict at most, for both schedulers.
     weight_by : str
@@ -81,6 +83,7 @@ class Snapshot:
     now: datetime
     feature_gates: FeatureGates = field(default_factory=FeatureGates)
     kube_version: KubeVersion = DEFAULT_KUBE_VERSION
+    release_note: str = field(default="", compare=False)
     configuration: KubeSchedulerConfiguration | None = None
     limits: EvictionLimits = field(default_factory=EvictionLimits)
     ignored: Mapping[str, int] = field(default_factory=dict)

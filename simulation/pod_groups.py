@@ -4,7 +4,7 @@ Templates of groups of groups are made into CompositePodGroups, whose children n
 
 A Job's pods name the group of the Workload that refers to the Job, if that has one template. Without such a
 Workload an indexed Job that runs all its completions at once gets a gang of its own, in the releases that
-have it so (gate EnableWorkloadWithJob). A group goes with what it was made for.
+have it so (gate WorkloadWithJob). A group goes with what it was made for.
 
 Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """
@@ -43,7 +43,7 @@ class PodGroups:
         self._enabled = world.gates.enabled("GenericWorkload")
         release = RELEASES[world.scenario.snapshot.kube_version]
         self._trees = world.queue.trees.known
-        self._for_jobs = self._enabled and release.gang_jobs and world.gates.enabled("EnableWorkloadWithJob")
+        self._for_jobs = self._enabled and release.gang_jobs and world.gates.enabled("WorkloadWithJob")
         world.listeners.add(self._changed, "Workload", "Job")
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:

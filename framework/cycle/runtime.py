@@ -65,7 +65,7 @@ class Framework:
         )
         scorers = (LostScore(cluster, p.name) if p.name in unscored else p for p in at(SCORE))
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
-        self._scores = [p for p in scorers if isinstance(p, ScorePlugin)]
+        self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
         # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
         self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]

@@ -11,7 +11,7 @@ from typing import ClassVar, cast
 from ...models.kubernetes.config import NodeResourcesFitArgs
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
+from ...models.kubernetes.requests import held_requests, in_units, pod_requests
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..vocabulary import names
@@ -59,7 +59,7 @@ class NodeResourcesFit(HintPlugin):
             return queue("the pod itself asks for less now")
         if not new.spec.node_name:
             return skip("a pod that waits itself")
-        before, after = running_pod_requests(old), running_pod_requests(new)
+        before, after = held_requests(old, self.gates), held_requests(new, self.gates)
         for name, amount in pod_requests(pod).items():
             if amount and before.get(name, 0) > after.get(name, 0):
                 return queue(f"a pod on a node takes less {name} now")

@@ -13,6 +13,7 @@ from ...models.kubernetes.pod import PodSpec
 
 RESTART_ALL: Final = "RestartAllContainersOnContainerExits"
 HOST_NETWORK_USERS: Final = "UserNamespacesHostNetworkSupport"
+BIND_MOUNT_OPTIONS: Final = "VolumeBindMountOptions"  # 1.37
 
 
 def required_features(spec: PodSpec) -> frozenset[str]:
@@ -21,6 +22,8 @@ def required_features(spec: PodSpec) -> frozenset[str]:
     containers = (*spec.containers, *spec.init_containers)
     if any(rule.action == "RestartAllContainers" for c in containers for rule in c.restart_policy_rules):
         found.add(RESTART_ALL)
+    if any(container.volume_mounts for container in containers):
+        found.add(BIND_MOUNT_OPTIONS)
     if spec.host_network and spec.host_users is False:
         found.add(HOST_NETWORK_USERS)
     return frozenset(found)

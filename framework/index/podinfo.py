@@ -10,8 +10,8 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import (
+    held_requests,
     pod_requests,
-    running_pod_requests,
     running_scoring_requests,
     scoring_requests,
 )
@@ -126,7 +126,7 @@ class RequestsIndex:
     """
 
     def __init__(self, gates: FeatureGates) -> None:
-        self._in_place = gates.enabled("InPlacePodVerticalScaling")
+        self._gates = gates
         self._known: dict[tuple[object, ...], tuple[Pod, Requests]] = {}
 
     def __len__(self) -> int:
@@ -138,22 +138,25 @@ class RequestsIndex:
         given = [
             (item.name, id(item.resources), id(item.allocated_resources))
             for item in (*status.container_statuses, *status.init_container_statuses)
-            if on_node and item.resources is not None
+            if on_node and (item.resources is not None or item.allocated_resources)
         ]
         if spec.resources is not None or spec.overhead or (given and pod.condition("PodResizePending")):
-            return _requests_of(pod, on_node=on_node, in_place=self._in_place)
-        key = (id(spec.containers), id(spec.init_containers), *given)
+            return _requests_of(pod, on_node=on_node, gates=self._gates)
+        key: tuple[object, ...] = (id(spec.containers), id(spec.init_containers), *given)
+        if self._gates.resize_by_sums and status.resources:
+            key += (tuple(status.resources.requests.items()), tuple(status.allocated_resources.items()))
         found = self._known.get(key)
         if found is None:
-            found = self._known[key] = pod, _requests_of(pod, on_node=on_node, in_place=self._in_place)
+            found = self._known[key] = pod, _requests_of(pod, on_node=on_node, gates=self._gates)
         return found[1]
 
 
-def _requests_of(pod: Pod, *, on_node: bool, in_place: bool) -> Requests:
+def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
     request = pod_requests(pod)
     scored = scoring_requests(pod)
-    if on_node and in_place:
-        return Requests(request, running_pod_requests(pod), scored, running_scoring_requests(pod))
+    if on_node and gates.enabled("InPlacePodVerticalScaling"):
+        score_usage = running_scoring_requests(pod, by_sums=gates.resize_by_sums)
+        return Requests(request, held_requests(pod, gates), scored, score_usage)
     if pod.spec.resources is None and not on_node:
         return Requests(request, request, scored, scored)
     spec_only = pod.model_copy(
@@ -170,7 +173,7 @@ def without_gated_fields(pod: Pod, gates: FeatureGates) -> Pod:
     """Return the pod as a scheduler sees it whose gates ignore some of its fields."""
     spec = pod.spec
     if (
-        spec.resources
+        (spec.resources or gates.resize_by_sums)
         and pod.status.resources
         and not gates.enabled("InPlacePodLevelResourcesVerticalScaling")
     ):

@@ -229,6 +229,11 @@ class ScorePlugin(Plugin):
     """A plugin that ranks the nodes that passed."""
 
     @property
+    def scores(self) -> bool:
+        """Whether the plugin scores at all in this cluster."""
+        return True
+
+    @property
     def is_relative(self) -> bool:
         """Whether a node's score depends on which other nodes there are."""
         return self.scope is Scope.CLUSTER or type(self).normalize is not ScorePlugin.normalize

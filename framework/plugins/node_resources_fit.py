@@ -128,6 +128,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
                     judged[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
             short, never = short & judged, never & judged
         lacking = np.logical_or.reduce(short, axis=0) | full
+        never &= cluster.release.oversized_unresolvable
         verdicts: Verdicts = lacking.astype(np.uint8) + np.logical_or.reduce(never, axis=0)
         return verdicts
 
@@ -186,7 +187,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             if amount > fork.free[k]:
                 verdict = max(verdict, _SHORT)
                 if amount > self.cluster.allocatable[fork.wanted.rows[k], fork.node]:
-                    return _NEVER
+                    return _NEVER if self.cluster.release.oversized_unresolvable else _SHORT
         return verdict
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:

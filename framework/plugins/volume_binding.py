@@ -7,19 +7,25 @@ the driver's free storage allow; `framework.volumes.state` remembers what a roun
 Source: kube-scheduler 1.34.1 plugins/volumebinding.
 """
 
-from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple, cast
 
+import numpy as np
+
+from ...models.kubernetes.config import PluginArgs, UtilizationShapePoint, VolumeBindingArgs
 from ..index.missing import Missing
 from ..vocabulary import names
-from ..vocabulary.arrays import Bools
+from ..vocabulary.arrays import Bools, Ints
 from ..vocabulary.status import Code, Status
 from ..volumes.binding import ALL, GONE, NO_VOLUME, OUT_OF_REACH, Need, binder_of
 from ..volumes.claims import claims_of
 from ..volumes.provisioning import NO_SPACE
 from ..volumes.uses import uses_of
-from .base import FilterPlugin, Verdicts
+from ..volumes.utilization import utilizations
+from .base import FilterPlugin, ScorePlugin, Verdicts
+from .node_resources_fit import shape_table
 
 if TYPE_CHECKING:
+    from ..index.cluster import Cluster
     from ..state.state import State
 
 REASONS: Final = (
@@ -30,17 +36,52 @@ REASONS: Final = (
 )
 """What a verdict is the sum of, in upstream's order."""
 
+_MOST_FREE: Final = (
+    UtilizationShapePoint(utilization=0, score=10),
+    UtilizationShapePoint(utilization=100, score=0),
+)
+
 
 class _Fork(NamedTuple):
     need: Need
     node: int
 
 
-class VolumeBinding(FilterPlugin):
+class VolumeBinding(FilterPlugin, ScorePlugin):
     """See the module's docstring."""
 
     name: ClassVar[str] = names.VOLUME_BINDING
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, *[Code.UNRESOLVABLE] * ALL)
+
+    def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
+        super().__init__(cluster, args)
+        self._shape = shape_table(cast("VolumeBindingArgs", args).shape or _MOST_FREE)
+
+    @property
+    def scores(self) -> bool:
+        """Whether the release scores storage capacity, and there are claims to score."""
+        cluster = self.cluster
+        return cluster.gates.enabled("StorageCapacityScoring") and bool(
+            cluster.snapshot.persistent_volume_claims
+        )
+
+    def may_prefer(self, i: int) -> bool:
+        """Whether the pod has unbound claims."""
+        claims = claims_of(self.cluster).of(i)
+        return claims is not None and bool(claims.unbound)
+
+    def pre_score(self, state: "State", i: int, nodes: Ints) -> Need | None:
+        """Skip a pod without unbound claims."""
+        need = self.pre_filter(state, i) if self.may_prefer(i) else None
+        return need if isinstance(need, Need) else None
+
+    def score(self, data: Need, state: "State", i: int, nodes: Ints) -> Ints:
+        """Return the rounded mean of the storage classes' scores."""
+        scores = np.zeros(len(nodes), dtype=np.int64)
+        for k, n in enumerate(nodes.tolist()):
+            if used := utilizations(self.cluster, data, n):
+                scores[k] = (2 * self._shape[used].sum() + len(used)) // (2 * len(used))
+        return scores
 
     def is_settled(self, i: int) -> bool:
         """Whether the pod uses no claims."""

@@ -9,7 +9,7 @@ from collections import Counter
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
+from ...models.kubernetes.requests import held_requests, in_units, pod_requests
 from ..events.objects import ObjectStore
 from ..index.ports import conflict, host_ports
 from ..index.taints import tolerates
@@ -19,7 +19,7 @@ def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> 
     """Whether a pod passes the quick checks: room, selector, name, ports and NoSchedule taints."""
     there = objects.pods_on(node.name).values()
     return (
-        _has_room(pod, node, list(there))
+        _has_room(pod, node, list(there), gates)
         and selects(pod, node)
         and pod.spec.node_name in (None, "", node.name)
         and not any(conflict(host_ports(pod), host_ports(other)) for other in there)
@@ -30,13 +30,13 @@ def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> 
     )
 
 
-def _has_room(pod: Pod, node: Node, there: list[Pod]) -> bool:
+def _has_room(pod: Pod, node: Node, there: list[Pod], gates: FeatureGates) -> bool:
     offered = in_units(node.status.allocatable)
     if len(there) + 1 > offered.get("pods", 0):
         return False
     taken: Counter[str] = Counter()
     for other in there:
-        taken.update(running_pod_requests(other))
+        taken.update(held_requests(other, gates))
     return all(
         not amount or amount <= offered.get(name, 0) - taken[name]
         for name, amount in pod_requests(pod).items()

@@ -73,7 +73,6 @@ PLUGINS: Final[dict[str, PluginEntry]] = by_name(
             frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE, RESERVE, PRE_BIND}),
             hints=True,
             stateless=frozenset({SCORE}),
-            idle=frozenset({PRE_SCORE, SCORE}),
         ),
         PluginEntry(
             names.VOLUME_ZONE, frozenset({PRE_FILTER, FILTER}), hints=True, stateless=frozenset({FILTER})

@@ -36,6 +36,12 @@ from .releases import Release
 from .workload_cycles import PROPOSAL, WorkloadCycle
 
 _MULTI_POINT: Final = "multi_point"
+_COSCHEDULING: Final = "Coscheduling"
+_OUTSIDE_POD_CYCLE: Final = (
+    *(names.GANG_SCHEDULING, names.TOPOLOGY_PLACEMENT_GENERATOR, "PodGroupPodsCount"),
+    *("DeferredPodScheduling", _COSCHEDULING),
+)
+"""Plugins that a profile may name although they have no part in the cycle of a single pending pod."""
 
 
 @dataclass(frozen=True)
@@ -100,6 +106,12 @@ class Profile:
             return False
         before = order[: order.index(names.DEFAULT_PREEMPTION)]
         return names.DYNAMIC_RESOURCES not in before or self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER)
+
+    @property
+    def preempts_for_groups(self) -> bool:
+        """Whether DefaultPreemption runs for pod groups."""
+        name, point = names.DEFAULT_PREEMPTION, self.configured.plugins.pod_group_post_filter
+        return name in self.points[POST_FILTER] and not point.disables(name)
 
     @property
     def binds_volumes(self) -> bool:
@@ -202,13 +214,18 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     known = release.plugins
     sets: dict[str, PluginSet] = {point: getattr(plugins, point) for point in POINTS}
     sets[_MULTI_POINT] = plugins.multi_point
+    if plugins.queue_sort.enables(_COSCHEDULING) or plugins.multi_point.enables(_COSCHEDULING):
+        sets[QUEUE_SORT] = PluginSet(enabled=(PluginRef(name=names.PRIORITY_SORT),))
+    for point, chosen in sets.items():
+        enabled = tuple(ref for ref in chosen.enabled if ref.name not in _OUTSIDE_POD_CYCLE)
+        sets[point] = chosen.model_copy(update={"enabled": enabled})
     _check(profile, ((point, ref) for point, chosen in sets.items() for ref in chosen.enabled), known)
     defaults = [
         PluginRef(name=entry.name, weight=entry.weight)
         for entry in known.values()
         if entry.gate is None or gates.enabled(entry.gate)
     ]
-    multi = _merge(defaults, plugins.multi_point)
+    multi = _merge(defaults, sets[_MULTI_POINT])
     points = {point: _expand(point, sets[point], multi, known) for point in POINTS}
     where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}"
     if points[QUEUE_SORT] != (names.PRIORITY_SORT,):
@@ -216,7 +233,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     if not points[BIND]:
         raise KubestowError(f"{where}: plugins.bind: {names.DEFAULT_BINDER} must be enabled")
     weights: dict[str, int] = {}
-    for ref in (*plugins.score.enabled, *multi):
+    for ref in (*sets[SCORE].enabled, *multi):
         if SCORE in known[ref.name].points:
             weights.setdefault(ref.name, ref.weight or 1)
     return Profile(

@@ -72,6 +72,8 @@ class Release:
         has to.
     whole_groups : bool
         Whether a pod that preempts evicts groups of disruptionMode `all` whole.
+    oversized_unresolvable : bool
+        Whether a request above a node's whole allocatable keeps preemption from trying that node.
     absent : frozenset of str
         Plugins that came later.
     absent_points : mapping
@@ -93,6 +95,7 @@ class Release:
     gang_jobs: bool
     whole_groups: bool
     image_volumes: ImageVolumes = ImageVolumes.IGNORED
+    oversized_unresolvable: bool = True
     absent: frozenset[str] = frozenset()
     absent_points: Mapping[str, frozenset[str]] = field(default_factory=dict)
     gates: Mapping[str, bool] = field(default_factory=dict)
@@ -105,7 +108,9 @@ class Release:
             if name in self.absent:
                 continue
             points = entry.points - self.absent_points.get(name, frozenset())
-            found[name] = entry._replace(points=points, weight=entry.weight if SCORE in points else 0)
+            scores_storage = name == names.VOLUME_BINDING and self.gates.get("StorageCapacityScoring")
+            weight = 1 if scores_storage else entry.weight
+            found[name] = entry._replace(points=points, weight=weight if SCORE in points else 0)
         return found
 
 
@@ -165,33 +170,59 @@ _V1_36 = Release(
                 "GangScheduling",
                 "TopologyAwareWorkloadScheduling",
                 "WorkloadAwarePreemption",
-                "EnableWorkloadWithJob",
+                "WorkloadWithJob",
                 "DRAWorkloadResourceClaims",
                 "DRAListTypeAttributes",
                 "TaintTolerationComparisonOperators",
                 "VolumeLimitScaling",
+                "StorageCapacityScoring",
             ),
             False,
         ),
     },
 )
 
+_V1_34 = Release(
+    version=KubeVersion.V1_34,
+    untolerated_taint="node(s) had untolerated taint {{{key}: {value}}}",
+    balanced_allocation=BalancedAllocation.SHARES,
+    whole_pools=False,
+    repeated_shares=True,
+    lost_counters=False,
+    empty_offers=True,
+    workload_cycle=PROPOSAL,
+    current_cycle=V1_37,
+    gang_jobs=False,
+    whole_groups=False,
+    absent=frozenset({names.NODE_DECLARED_FEATURES}),
+    absent_points={names.DYNAMIC_RESOURCES: frozenset({SCORE})},
+    gates={**dict.fromkeys(_ON, True), **dict.fromkeys((*_LATER_ON, "StorageCapacityScoring"), False)},
+)
+_OFF_IN_1_33: Final = (
+    *("DynamicResourceAllocation", "DRAPrioritizedList", "DRAAdminAccess", "PodLevelResources"),
+    *("DRADeviceTaints", "DRAPartitionableDevices", "StorageCapacityScoring"),
+)
+_NEW_IN_1_35: Final = (
+    *("NodeDeclaredFeatures", "InPlacePodLevelResourcesVerticalScaling", "VolumeLimitScaling"),
+    *("GenericWorkload", "GangScheduling", "TaintTolerationComparisonOperators"),
+)
+
 RELEASES: Final[Mapping[KubeVersion, Release]] = {
-    KubeVersion.V1_34: Release(
-        version=KubeVersion.V1_34,
-        untolerated_taint="node(s) had untolerated taint {{{key}: {value}}}",
-        balanced_allocation=BalancedAllocation.SHARES,
-        whole_pools=False,
-        repeated_shares=True,
-        lost_counters=False,
-        empty_offers=True,
-        workload_cycle=PROPOSAL,
-        current_cycle=V1_37,
-        gang_jobs=False,
-        whole_groups=False,
-        absent=frozenset({names.NODE_DECLARED_FEATURES}),
-        absent_points={names.DYNAMIC_RESOURCES: frozenset({SCORE})},
-        gates={**dict.fromkeys(_ON, True), **dict.fromkeys(_LATER_ON, False)},
+    KubeVersion.V1_33: replace(
+        _V1_34,
+        version=KubeVersion.V1_33,
+        oversized_unresolvable=False,
+        gates=dict.fromkeys(_ON, True) | dict.fromkeys(_OFF_IN_1_33, False),
+    ),
+    KubeVersion.V1_34: _V1_34,
+    KubeVersion.V1_35: replace(
+        _V1_34,
+        version=KubeVersion.V1_35,
+        untolerated_taint=_V1_36.untolerated_taint,
+        whole_pools=True,
+        empty_offers=False,
+        absent_points={},
+        gates={**_V1_34.gates, **dict.fromkeys(_NEW_IN_1_35, False)},
     ),
     KubeVersion.V1_36: _V1_36,
     KubeVersion.V1_37: replace(
@@ -201,8 +232,14 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         current_cycle=V1_37,
         gang_jobs=False,
         whole_groups=True,
+        lost_counters=False,
         image_volumes=ImageVolumes.AS_CONTAINERS,
-        gates={**_V1_36.gates, "VolumeLimitScaling": True, "CompositePodGroup": False},
+        gates={
+            **_V1_36.gates,
+            "VolumeLimitScaling": True,
+            "StorageCapacityScoring": True,
+            "CompositePodGroup": False,
+        },
     ),
 }
 """Every release that is known, oldest first."""

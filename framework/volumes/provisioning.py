@@ -75,12 +75,26 @@ def _enough(cluster: "Cluster", storage: Storage, found: StorageClass, wish: Wis
     if not wish.sized or not storage.drivers.get(found.provisioner, False):
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    size = unit_ceil(wish.size)
-    for item in storage.capacities.get(found.name, ()):
-        limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
-        if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:
-            mask |= _selected(cluster, item.node_topology.compiled)
+    mask[list(reported_capacity(cluster, wish))] = True
     return mask
+
+
+def reported_capacity(cluster: "Cluster", wish: Wish) -> dict[int, int]:
+    """Return, by node, the bytes of the first CSIStorageCapacity that is large enough for a claim."""
+
+    def read() -> dict[int, int]:
+        storage, size = storage_of(cluster), unit_ceil(wish.size)
+        found: dict[int, int] = {}
+        if not wish.sized or not storage.drivers.get(storage.classes[wish.storage_class].provisioner):
+            return found
+        for item in reversed(storage.capacities.get(wish.storage_class, [])):
+            limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
+            if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:
+                nodes = np.flatnonzero(_selected(cluster, item.node_topology.compiled)).tolist()
+                found |= dict.fromkeys(nodes, unit_ceil(item.capacity or limit))
+        return found
+
+    return cluster.memo(("reported capacity", wish), read)
 
 
 def _selected(cluster: "Cluster", selector: CompiledSelector) -> Bools:

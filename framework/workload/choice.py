@@ -59,10 +59,12 @@ def _proposal(cluster: "Cluster", scheduler: str) -> Proposal:
 
 def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:
     fit = cast("NodeResourcesFitArgs", cluster.profiles[scheduler].args(names.NODE_RESOURCES_FIT))
-    return (
+    scorers = (
         NodeResourcesFitOfPlacement(cluster, fit.scoring_strategy.resources),
         PodGroupPodsCount(cluster),
     )
+    plugins = cluster.profiles[scheduler].configured.plugins
+    return tuple(item for item in scorers if not plugins.placement_score.disables(item.name))
 
 
 def _percentage(cluster: "Cluster", scheduler: str) -> int:

@@ -19,8 +19,8 @@ from ..vocabulary.message import NO_NODES
 from ..vocabulary.status import Code, Status
 from .attempt import Attempt, assume, attempt, walk
 from .outcome import GroupCycle, Member
-from .placement import Placement, PodGroupInfo
-from .preemption import GroupPreemption, preempt_for_group
+from .placement import Assignment, Placement, PodGroupInfo
+from .preemption import GroupPreemption, make_room
 from .prefilter import Room
 from .variants import Candidate, Rank, WorkloadCycleVariant
 
@@ -239,6 +239,25 @@ def _refused(
     if isinstance(made, str):
         return PlacedCycle(variant, info, f"{refusal}, {made}", error=False, attempt=first)
     return PlacedCycle(variant, info, WAITING, error=False, attempt=first, preemption=made)
+
+
+def preempt_for_group(
+    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, ledger: "Ledger"
+) -> GroupPreemption | str:
+    """Find victims in the placement that is best once all possible victims are gone, or return why not."""
+    everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
+
+    def place(emptied: "State") -> Assignment:
+        placements = generate(variant, state, info, everywhere)
+        found = (
+            []
+            if isinstance(placements, Status)
+            else feasible_attempts(variant, emptied, info, placements, ledger)
+        )
+        candidates = [Candidate(tried.placement, tried.assignment) for tried in found if not tried.error]
+        return variant.choose(emptied, info, candidates).assignment if candidates else {}
+
+    return make_room(variant, state, info, ledger, place)
 
 
 def nominated_member(made: GroupPreemption, own: Cycle) -> Cycle:

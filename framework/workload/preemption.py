@@ -28,10 +28,7 @@ from ..cycle.runtime import framework_for
 from ..cycle.whole_groups import units_of
 from ..index.affinity import PodTerms
 from ..rules.spread import hard_constraints
-from ..vocabulary import names
-from ..vocabulary.default_plugins import POST_FILTER
-from .attempt import attempt
-from .placement import Assignment, Placement, PodGroupInfo
+from .placement import Assignment, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
@@ -65,24 +62,9 @@ class GroupPreemption:
     serves: Mapping[int, tuple[int, ...]]
 
 
-def preempt_for_group(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, ledger: "Ledger"
-) -> GroupPreemption | str:
-    """Look for victims; the reason in upstream's words where there is no way."""
-    if info.group.topology_keys and has_plugin(variant, info):
-        return CONSTRAINED
-    everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
-
-    def place(emptied: "State") -> Assignment:
-        found = attempt(variant, emptied, info, everywhere, ledger)
-        return {} if found.refusal else found.assignment
-
-    return make_room(variant, state, info, ledger, place)
-
-
 def has_plugin(variant: WorkloadCycleVariant, info: PodGroupInfo) -> bool:
     """Whether the profile of a group's pods preempts at all."""
-    return names.DEFAULT_PREEMPTION in variant.cluster.profile(info.pods[0]).points[POST_FILTER]
+    return variant.cluster.profile(info.pods[0]).preempts_for_groups
 
 
 def _never_apart(j: int, assignment: Assignment) -> bool:
@@ -102,7 +84,7 @@ def make_room(
     Parameters
     ----------
     variant, state, info, ledger
-        As for `preempt_for_group`.
+        As for `placing.place_group`.
     place : callable
         From a state without the possible victims, the members that find a node there, with their nodes.
     apart : callable

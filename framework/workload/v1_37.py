@@ -1,4 +1,4 @@
-"""What came after kube-scheduler 1.36: not every placement is tried, nor every member."""
+"""The workload cycle of kube-scheduler 1.37."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
@@ -36,16 +36,8 @@ class V1_37(WorkloadCycleVariant):
         return info.group.quorum
 
     def enough(self, placements: Sequence[Placement]) -> int:
-        """A percentage of the placements, at least one.
-
-        Where none is configured it falls from 100 % to 10 % at 5,000 nodes over all placements, and never
-        below 5 %.
-        """
-        percentage = self._percentage
-        if not percentage:
-            nodes = sum(int(placement.nodes.sum()) for placement in placements)
-            percentage = max(5, 100 - nodes * 9 // 500)
-        return max(1, len(placements) * min(percentage, 100) // 100)
+        """All placements, unless the configuration sets percentageOfPlacementsToScore (a field of 1.38)."""
+        return max(1, len(placements) * min(self._percentage or 100, 100) // 100)
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
         """Say so also for a group without constraint, whose one placement is the whole cluster."""

@@ -26,6 +26,8 @@ _ROLES: Final = {
     # nodes
     "NodeSpec": "providerID=drop",
     "NodeStatus": "capacity=amounts allocatable=amounts declaredFeatures=keep",
+    "NodeSystemInfo": "kubeletVersion=release",
+    "VolumeMount": "bindMountOptions=enum",
     "ContainerImage": "names=image",
     "Taint": "key=key value=tolerated",
     # pods
@@ -149,7 +151,7 @@ _ROLES: Final = {
     "NodeResourcesFitArgs": "ignoredResources=resource ignoredResourceGroups=resource_domain",
     "ResourceSpec": "name=resource",
     # what kubestow says itself
-    "SnapshotInfo": "notes=keep",
+    "SnapshotInfo": "notes=keep serverVersion=release",
 }
 
 _BY_MODEL: Final = {model: dict(entry.split("=") for entry in text.split()) for model, text in _ROLES.items()}

@@ -27,6 +27,7 @@ from ...models.kubernetes.annotations import (
 )
 from ...models.kubernetes.images import normalized
 from ...models.kubernetes.kinds import API_GROUPS, KINDS
+from ...models.kubernetes.kube_version import minor_of
 from ...models.kubernetes.label_selectors import int64
 from . import public
 from .cel import Selector
@@ -95,6 +96,7 @@ class Texts:
         self._simple: dict[str, Callable[[str], str]] = {
             "enum": lambda text: text if re.fullmatch(public.API_VALUES, text) else words.word("kind", text),
             "resource_domain": self._resource_domain,
+            "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
             "group": self._group,
             "kind": self._kind,
             "condition": lambda text: text if text in _CONDITIONS else self._words.word("name", text),

@@ -69,7 +69,13 @@ class Fetch:
             )
         for item in served:
             yield from self._list(item)
-        yield SnapshotInfo.raw(self._time or datetime.now(UTC), self.notes)
+        yield SnapshotInfo.raw(self._time or datetime.now(UTC), self.notes, self._version())
+
+    def _version(self) -> str:
+        try:
+            return str(self._client.get("/version").document.get("gitVersion", ""))
+        except Refused:  # the kubelets' versions are used instead
+            return ""
 
     def _list(self, served: Served) -> Iterator[dict[str, Any]]:
         asked = served.asked

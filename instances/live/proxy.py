@@ -140,7 +140,7 @@ def kubectl_proxy(options: Sequence[str]) -> Iterator[Proxy]:
         path = str(Path(folder, "api.sock"))
         command = (
             *("kubectl", "proxy", f"--unix-socket={path}"),
-            *(f"--reject-methods={_ALL_BUT_GET}", f"--accept-paths={_API}", *options),
+            *(f"--reject-methods={_ALL_BUT_GET}", f"--accept-paths={_API},^/version$", *options),
         )
         process = start(command)
         proxy = Proxy(process, path)

@@ -12,6 +12,7 @@ from pydantic import BaseModel
 from ...models.kubernetes.annotations import READ_ANNOTATIONS
 from ...models.kubernetes.config import ARGUMENTS, PluginConfig
 from ...models.kubernetes.meta import ObjectMeta
+from ...models.kubernetes.pod import VolumeMount, mounts_with_options
 from ...models.kubernetes.resource_api import DeviceRequest, ExactDeviceRequest
 from ...models.kubernetes.scheduling import WorkloadTemplateReference
 from ...models.kubernetes.storage import PersistentVolumeSpec
@@ -53,6 +54,9 @@ def _lean(model: type[BaseModel], raw: Any, drop: FieldFilter | None) -> Any:
             kept |= _unread(model, field, value, drop)
         elif drop and drop(model, field):
             continue
+        elif field == "volumeMounts":
+            if mounts := mounts_with_options(value):
+                kept[field] = _lean(VolumeMount, mounts, drop)
         elif part := shape.parts.get(field):
             if part.is_map and isinstance(value, dict):
                 kept[field] = {key: _lean(part.shape.model, item, drop) for key, item in value.items()}

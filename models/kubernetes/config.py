@@ -169,6 +169,14 @@ class PluginSet(KubeModel):
     enabled: tuple[PluginRef, ...] = ()
     disabled: tuple[PluginRef, ...] = ()
 
+    def enables(self, name: str) -> bool:
+        """Whether a plugin is listed as enabled."""
+        return any(ref.name == name for ref in self.enabled)
+
+    def disables(self, name: str) -> bool:
+        """Whether a default plugin is switched off."""
+        return not self.enables(name) and any(ref.name in (name, "*") for ref in self.disabled)
+
 
 class Plugins(KubeModel):
     """Plugins by extension point."""
@@ -185,6 +193,9 @@ class Plugins(KubeModel):
     pre_bind: PluginSet = shared(PluginSet())
     bind: PluginSet = shared(PluginSet())
     post_bind: PluginSet = shared(PluginSet())
+    placement_generate: PluginSet = shared(PluginSet())
+    placement_score: PluginSet = shared(PluginSet())
+    pod_group_post_filter: PluginSet = shared(PluginSet())
     multi_point: PluginSet = shared(PluginSet())
 
 

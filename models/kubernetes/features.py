@@ -33,7 +33,7 @@ KNOWN_GATES: Mapping[str, str] = MappingProxyType(
         "GangScheduling": "KEP-4671: the gang policy of a pod group",
         "TopologyAwareWorkloadScheduling": "KEP-5732: schedulingConstraints of a pod group",
         "WorkloadAwarePreemption": "KEP-5710: disruptionMode of a pod group, and preemption for it as one",
-        "EnableWorkloadWithJob": "KEP-5547: a Job of equal pods is a gang (in simulations)",
+        "WorkloadWithJob": "KEP-5547: a Job of equal pods is a gang (in simulations)",
         "WorkloadBasicPolicyDesiredCount": "KEP-5732: desiredCount of the basic policy",
         "CompositePodGroup": "KEP-6012: trees of pod groups",
         "DynamicResourceAllocation": "KEP-4381: resource claims",
@@ -48,6 +48,7 @@ KNOWN_GATES: Mapping[str, str] = MappingProxyType(
         "NodeDeclaredFeatures": "KEP-5328: status.declaredFeatures of nodes",
         "TaintTolerationComparisonOperators": "KEP-5471: tolerations with operators Lt and Gt",
         "VolumeLimitScaling": "KEP-5030: preventPodSchedulingIfMissing of CSI drivers",
+        "StorageCapacityScoring": "KEP-4049: VolumeBinding scores nodes by free storage",
         "DRAWorkloadResourceClaims": "KEP-5729: resource claims of a pod group",
     }
 )
@@ -56,15 +57,30 @@ KNOWN_GATES: Mapping[str, str] = MappingProxyType(
 SINCE: Mapping[str, KubeVersion] = MappingProxyType(
     {
         "DRAListTypeAttributes": KubeVersion.V1_36,
-        "EnableWorkloadWithJob": KubeVersion.V1_36,
+        "WorkloadWithJob": KubeVersion.V1_36,
         "InPlacePodLevelResourcesVerticalScaling": KubeVersion.V1_36,
         "NodeDeclaredFeatures": KubeVersion.V1_36,
-        "TaintTolerationComparisonOperators": KubeVersion.V1_36,
+        "TaintTolerationComparisonOperators": KubeVersion.V1_35,
         "VolumeLimitScaling": KubeVersion.V1_36,
         "CompositePodGroup": KubeVersion.V1_37,
+        "StorageCapacityScoring": KubeVersion.V1_37,
     }
 )
-"""Gates that older releases do not know, with the first of the releases here that does."""
+"""Gates that are off in older releases, with the first release in which they apply."""
+
+_FORMER_NAMES = {"EnableWorkloadWithJob": "WorkloadWithJob"}
+
+UNMODELLED_GATES = frozenset(
+    (
+        *("OpportunisticBatching", "SchedulerAsyncAPICalls", "NominatedNodeNameForExpectation"),
+        *("ClearingNominatedNodeNameAfterBinding", "PodGroupPreemptionPolicy", "VolumeBindMountOptions"),
+        *("MatchLabelKeysInPodAffinity", "MatchLabelKeysInPodTopologySpreadSelectorMerge", "ImageVolume"),
+        *("DRADeviceTaintRules", "DRASchedulerFilterTimeout", "DRAResourceClaimDeviceStatus"),
+        *("DRANodeAllocatableResources", "VolumeAttributesClass", "MutableCSINodeAllocatableCount"),
+        "CSIMigrationPortworx",
+    )
+)
+"""Upstream gates that are accepted with a note and change nothing."""
 
 
 @dataclass(frozen=True)
@@ -72,9 +88,17 @@ class FeatureGates:
     """Which of `KNOWN_GATES` are on; every gate is on unless it was switched off."""
 
     off: frozenset[str] = field(default_factory=frozenset)
+    unmodelled: frozenset[str] = frozenset()
+    """The `UNMODELLED_GATES` that were set."""
+    resize_by_sums: bool = field(default=False, compare=False)
+    """Whether a resizing pod holds the largest of its three totals, as from 1.37; set by `known_to`."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "off", frozenset(_FORMER_NAMES.get(name, name) for name in self.off))
 
     def enabled(self, name: str) -> bool:
         """Whether gate `name` is on; `KeyError` for a name outside `KNOWN_GATES` (a bug in the caller)."""
+        name = _FORMER_NAMES.get(name, name)
         if name not in KNOWN_GATES:
             raise KeyError(name)
         return name not in self.off
@@ -83,7 +107,7 @@ class FeatureGates:
         """Return the gates of a release: what it does not know yet is off."""
         order = list(KubeVersion)
         later = {name for name, since in SINCE.items() if order.index(since) > order.index(version)}
-        return FeatureGates(self.off | later) if later else self
+        return FeatureGates(self.off | later, self.unmodelled, version >= KubeVersion.V1_37)
 
     @classmethod
     def parse(cls, text: str) -> FeatureGates:
@@ -95,11 +119,15 @@ class FeatureGates:
             For an unknown gate, or a value that is neither true nor false.
         """
         off: set[str] = set()
+        unmodelled: set[str] = set()
         for part in (p.strip() for p in text.split(",")):
             if not part:
                 continue
             name, sep, value = (s.strip() for s in part.partition("="))
-            if name not in KNOWN_GATES:
+            name = _FORMER_NAMES.get(name, name)
+            if name in UNMODELLED_GATES:
+                unmodelled.add(name)
+            elif name not in KNOWN_GATES:
                 known = ", ".join(sorted(KNOWN_GATES))
                 raise KubestowError(f"--feature-gates: unknown gate '{name}'; known are {known}")
             if not sep or value.lower() not in ("true", "false"):
@@ -107,4 +135,4 @@ class FeatureGates:
             off.discard(name)
             if value.lower() == "false":
                 off.add(name)
-        return cls(frozenset(off))
+        return cls(frozenset(off - unmodelled), frozenset(unmodelled))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from enum import StrEnum
 
 from ..errors import KubestowError
@@ -13,7 +14,9 @@ _SPELT = re.compile(r"v?(\d+\.\d+)(\.\d+([-+][\w.+-]+)?)?", re.ASCII)
 class KubeVersion(StrEnum):
     """A minor release of Kubernetes, oldest first."""
 
+    V1_33 = "1.33"
     V1_34 = "1.34"
+    V1_35 = "1.35"
     V1_36 = "1.36"
     V1_37 = "1.37"
 
@@ -37,3 +40,19 @@ class KubeVersion(StrEnum):
 
 
 DEFAULT_KUBE_VERSION = KubeVersion.V1_36
+
+
+def minor_of(version: str) -> int | None:
+    """Return the minor number of a reported version such as ``v1.34.3-eks-1``, or None."""
+    match = re.match(r"v?1\.(\d{1,3})(?!\d)", version, re.ASCII)
+    return int(match[1]) if match else None
+
+
+def detect_release(servers: Iterable[str], kubelets: Iterable[str]) -> tuple[KubeVersion, str]:
+    """Return the release nearest to the API server's, else the newest kubelet's, and a note saying so."""
+    for source, versions in (("the API server", servers), ("the newest kubelet", kubelets)):
+        if minor := max((minor_of(version) or 0 for version in set(versions)), default=0):
+            distance, release = min((abs(int(item[2:]) - minor), item) for item in KubeVersion)
+            reason = f"the nearest supported release to 1.{minor} of" if distance else "the release of"
+            return release, f"using kube-scheduler {release}, {reason} {source}; override with --kube-version"
+    return DEFAULT_KUBE_VERSION, ""

@@ -38,6 +38,12 @@ class ContainerImage(KubeModel):
     size_bytes: Int64 = 0
 
 
+class NodeSystemInfo(KubeModel):
+    """The software of a node."""
+
+    kubelet_version: str = ""
+
+
 class NodeStatus(KubeModel):
     """What a node reports. `allocatable` is `capacity` where it is absent, as the API server sets it."""
 
@@ -46,6 +52,7 @@ class NodeStatus(KubeModel):
     conditions: tuple[Condition, ...] = ()
     images: tuple[ContainerImage, ...] = ()
     declared_features: Texts = ()
+    node_info: NodeSystemInfo | None = None
 
     @model_validator(mode="after")
     def _allocatable_from_capacity(self) -> Self:

@@ -3,7 +3,7 @@
 from functools import cache
 from typing import Annotated, Any, ClassVar, Literal
 
-from pydantic import Field
+from pydantic import BeforeValidator, Field
 
 from .affinity import Affinity
 from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, kept_once, shared
@@ -54,6 +54,18 @@ class ContainerRestartRule(KubeModel):
     action: str = ""
 
 
+class VolumeMount(KubeModel):
+    """A mount; only bind mount options restrict the choice of node."""
+
+    bind_mount_options: Texts = ()
+
+
+def mounts_with_options(mounts: Any) -> list[Any]:
+    """Return the raw mounts that affect scheduling."""
+    listed = mounts if isinstance(mounts, list | tuple) else ()
+    return [item for item in listed if item and (not isinstance(item, dict) or item.get("bindMountOptions"))]
+
+
 class Container(KubeModel):
     """A container; as an init container, restartable (a sidecar) when `restart_policy` is Always."""
 
@@ -63,6 +75,7 @@ class Container(KubeModel):
     resources: ResourceRequirements = shared(ResourceRequirements())
     restart_policy: str | None = None
     restart_policy_rules: tuple[ContainerRestartRule, ...] = ()
+    volume_mounts: Annotated[tuple[VolumeMount, ...], BeforeValidator(mounts_with_options)] = ()
 
     @property
     def is_sidecar(self) -> bool:
@@ -82,7 +95,13 @@ def _trim(containers: Any) -> Any:
         return containers
     read = _read_of_containers()
     return [
-        {name: value for name, value in item.items() if name in read} if type(item) is dict else item
+        {
+            name: mounts_with_options(value) if name == "volumeMounts" else value
+            for name, value in item.items()
+            if name in read
+        }
+        if type(item) is dict
+        else item
         for item in containers
     ]
 

@@ -19,6 +19,7 @@ from collections.abc import Callable, Mapping
 from fractions import Fraction
 from functools import lru_cache
 
+from .features import FeatureGates
 from .pod import Container, ContainerStatus, Pod
 from .quantity import milli_ceil, unit_ceil
 
@@ -191,6 +192,40 @@ def running_pod_requests(pod: Pod, *, pod_level_resize: bool = True) -> dict[str
     return _requested(_total(pod, _running(pod), pod_level))
 
 
+def held_requests(pod: Pod, gates: FeatureGates) -> dict[str, int]:
+    """Return what a running pod holds under the gates of a release (`FeatureGates.known_to`)."""
+    if not gates.enabled("InPlacePodVerticalScaling"):
+        return pod_requests(pod)
+    resize = gates.enabled("InPlacePodLevelResourcesVerticalScaling")
+    if not gates.resize_by_sums:
+        return running_pod_requests(pod, pod_level_resize=resize)
+    return _largest_sum(pod, {}, pod_level_resize=resize)
+
+
+def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize: bool) -> dict[str, int]:
+    """Return the largest of a pod's desired, allocated and actual totals (1.37)."""
+    status, infeasible = pod.status, _resize_infeasible(pod)
+    statuses = {item.name: item for item in (*status.container_statuses, *status.init_container_statuses)}
+
+    def allocated(container: Container) -> Mapping[str, Fraction]:
+        own = statuses.get(container.name)
+        return own.allocated_resources if own and own.allocated_resources else _spec(container)
+
+    def actual(container: Container) -> Mapping[str, Fraction]:
+        own = statuses.get(container.name)
+        return own.resources.requests if own and own.resources else allocated(container)
+
+    sums = [aggregate_containers(pod, _with_defaults(of, defaults)) for of in (_spec, allocated, actual)]
+    if pod_level_resize and status.allocated_resources and status.resources and status.resources.requests:
+        sums[1:] = status.allocated_resources, status.resources.requests
+    total: Amounts = {}
+    for amounts in sums[1:] if infeasible else sums:
+        _raise_to(total, amounts)
+    total.update(_running_pod_level(pod) if pod_level_resize else pod_level_requests(pod))
+    _add(total, pod.spec.overhead)
+    return _requested(total)
+
+
 def scoring_requests(pod: Pod) -> dict[str, int]:
     """Return what a pod that is to be placed asks for in scores of NodeResourcesFit.
 
@@ -200,7 +235,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
     return _requested(_total(pod, _with_defaults(_spec, DEFAULT_REQUESTS), {}))
 
 
-def running_scoring_requests(pod: Pod) -> dict[str, int]:
+def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, int]:
     """Return what a pod on a node takes in scores of NodeResourcesFit.
 
     Here pod-level requests count, and beside them a container gets a default only for a resource that neither
@@ -211,4 +246,6 @@ def running_scoring_requests(pod: Pod) -> dict[str, int]:
     if pod_level := _running_pod_level(pod):
         total = _total(pod, of, pod_level)
         defaults = {name: quantity for name, quantity in DEFAULT_REQUESTS.items() if name not in total}
+    if by_sums:
+        return _largest_sum(pod, defaults, pod_level_resize=True)
     return _requested(_total(pod, _with_defaults(of, defaults), pod_level))

@@ -22,9 +22,10 @@ class SnapshotInfo(KubeObject):
     api_version: str = "kubestow/v1"
     kind: str = "SnapshotInfo"
     notes: Texts = ()
+    server_version: str = ""
 
     @classmethod
-    def raw(cls, taken: datetime, notes: Sequence[str] = ()) -> dict[str, Any]:
+    def raw(cls, taken: datetime, notes: Sequence[str] = (), server_version: str = "") -> dict[str, Any]:
         """Return one as it stands in a file."""
         time = taken.astimezone(UTC).isoformat().replace("+00:00", "Z")
         name = "taken-" + "".join(letter if letter.isalnum() else "-" for letter in time.lower())
@@ -33,4 +34,6 @@ class SnapshotInfo(KubeObject):
             "kind": cls.model_fields["kind"].default,
             "metadata": {"name": name, "creationTimestamp": time},
         }
+        if server_version:
+            info["serverVersion"] = server_version
         return {**info, "notes": list(notes)} if notes else info

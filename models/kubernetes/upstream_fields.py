@@ -28,7 +28,7 @@ _UNREAD: Final = {
     "Container": (
         "args command env envFrom imagePullPolicy lifecycle livenessProbe readinessProbe resizePolicy "
         "securityContext startupProbe stdin stdinOnce terminationMessagePath "
-        "terminationMessagePolicy tty volumeDevices volumeMounts workingDir"
+        "terminationMessagePolicy tty volumeDevices workingDir"
     ),
     "ContainerRestartRule": "exitCodes",
     "ContainerStatus": (
@@ -73,8 +73,11 @@ _UNREAD: Final = {
     "Namespace": "spec status",
     "NodeSpec": "configSource externalID podCIDR podCIDRs podPreemptionPolicy",
     "NodeStatus": (
-        "addresses config daemonEndpoints features nodeInfo phase runtimeHandlers "
-        "volumesAttached volumesInUse"
+        "addresses config daemonEndpoints features phase runtimeHandlers volumesAttached volumesInUse"
+    ),
+    "NodeSystemInfo": (
+        "architecture bootID containerRuntimeVersion kernelVersion kubeProxyVersion machineID "
+        "operatingSystem osImage runningInUserNamespace swap systemUUID"
     ),
     "ObjectMeta": (
         "clusterName deletionGracePeriodSeconds finalizers generateName managedFields resourceVersion "
@@ -92,7 +95,6 @@ _UNREAD: Final = {
         "scaleIO storageos"
     ),
     "PersistentVolumeStatus": "lastPhaseTransitionTime message reason",
-    "Plugins": "placementGenerate placementScore",
     "PodDisruptionBudgetStatus": "conditions",
     "PodGroup": "name policy",
     "PodGroupSpec": "podGroupTemplateRef",
@@ -138,6 +140,7 @@ _UNREAD: Final = {
         "nfs photonPersistentDisk projected quobyte scaleIO secret storageos"
     ),
     "VolumeAttachmentStatus": "attachError attachmentMetadata detachError",
+    "VolumeMount": "mountPath mountPropagation name readOnly recursiveReadOnly subPath subPathExpr",
     "VolumeResources": "claims",
     "VsphereVirtualDiskVolumeSource": "fsType storagePolicyID storagePolicyName",
     "WorkloadReference": "templateName workloadName",

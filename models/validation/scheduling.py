@@ -129,25 +129,10 @@ def _tree_faults(
         if level == MOST_LEVELS and (pod_groups or composites):
             yield Fault(where, f"must not have children: a tree has at most {MOST_LEVELS} levels")
             continue
-        if template.disruption_mode == "all":
-            yield from _parted_faults(pod_groups, f"{where}.podGroupTemplates", template.name)
-            yield from _parted_faults(composites, f"{where}.compositePodGroupTemplates", template.name)
         yield from at_most_items(len(pod_groups), _MOST_TEMPLATES, f"{where}.podGroupTemplates")
         for number, leaf in enumerate(pod_groups):
             yield from _template_faults(item, leaf, f"{where}.podGroupTemplates[{number}]")
         yield from _tree_faults(item, composites, f"{where}.compositePodGroupTemplates", level + 1)
-
-
-def _parted_faults(
-    children: tuple[PodGroupTemplate, ...] | tuple[CompositePodGroupTemplate, ...], path: str, parent: str
-) -> Faults:
-    """Find children that could be disrupted in parts below a parent that is disrupted as a whole."""
-    for index, child in enumerate(children):
-        if child.disruption_mode != "all":
-            field = f"{path}[{index}].disruptionMode"
-            yield Fault(
-                field, f"must be all below {parent!r}, whose mode is all, not {child.disruption_mode}"
-            )
 
 
 def _names_faults(item: Workload) -> Faults:

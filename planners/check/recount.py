@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.label_selectors import requirement
 from ...models.kubernetes.quantity import format_quantity
-from ...models.kubernetes.requests import in_units, pod_requests, running_pod_requests
+from ...models.kubernetes.requests import held_requests, in_units, pod_requests
 from .proved import Proved, tolerates
 from .recount_pods import of_company, of_distance, of_spread
 
@@ -160,10 +160,7 @@ def _of_request(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapp
     resource = reason["facts"]["resource"]
     wanted = pod_requests(proved.pod).get(resource, 0)
     offered = in_units(node.status.allocatable).get(resource, 0)
-    resize = proved.gates.enabled("InPlacePodLevelResourcesVerticalScaling")
-    held = sum(
-        running_pod_requests(pod, pod_level_resize=resize).get(resource, 0) for pod in _here(proved, node)
-    )
+    held = sum(held_requests(pod, proved.gates).get(resource, 0) for pod in _here(proved, node))
     return _short(row, resource, wanted, offered, held)
 
 
