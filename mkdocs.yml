@@ -81,6 +81,9 @@ nav:
       - lifecycle.md
       - what-if.md
       - provision.md
+      - Karpenter NodePools: node-pools.md
+      - Kueue, Volcano and KAI: gangs.md
+      - Free a rack: free-a-rack.md
       - consolidate.md
       - drain.md
       - rebalance.md

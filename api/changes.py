@@ -242,6 +242,7 @@ def provision(
     group_label : str
         The label with the name of a node's group; the templates' labels by default.
     """
+    from ..instances.node_groups.node_pools import with_node_pools
     from ..instances.what_if.apply import changed_by
     from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
@@ -253,6 +254,7 @@ def provision(
     except ValueError as error:
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
+    catalogue, notes = with_node_pools(catalogue, cluster.snapshot)
     found = cheapest(
         cluster.snapshot,
         catalogue,
@@ -264,7 +266,7 @@ def provision(
         group_label=group_label,
         **hooks(progress),
     )
-    return Advice(noted(found, cluster.notes))
+    return Advice(noted(found, (*cluster.notes, *notes)))
 
 
 @collected()
@@ -290,6 +292,7 @@ def consolidate(
     **search
         As in `solve`.
     """
+    from ..instances.node_groups.node_pools import with_node_pools
     from ..instances.what_if.apply import changed_by
     from ..planners.apply.execution import with_execution
     from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
@@ -297,10 +300,11 @@ def consolidate(
     catalogue, begin = _catalogue(node_groups), observer(progress).announce
     text("group_label", group_label)
     options, cluster = search_options(search), cluster_from(instance)
+    catalogue, notes = with_node_pools(catalogue, cluster.snapshot)
     found = cheapest_left(
         cluster.snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
     )
-    return Advice(noted(with_execution(found, cluster.snapshot), cluster.notes))
+    return Advice(noted(with_execution(found, cluster.snapshot), (*cluster.notes, *notes)))
 
 
 def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue:

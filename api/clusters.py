@@ -46,12 +46,18 @@ class Cluster(Shown):
         """Warnings about the input, such as unknown fields and missing kinds."""
         from ..framework.rules.hierarchy import overlooked_parents
         from ..instances.missing_kinds import missing_kinds
+        from ..instances.unmodelled import ignored_kinds, unmodelled
 
         snapshot = self.snapshot
-        kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items()))
-        ignored = [f"kinds that play no part: {kinds}"] if kinds else []
         detected = [snapshot.release_note] if snapshot.release_note else []
-        return (*detected, *ignored, *snapshot.notes, *missing_kinds(snapshot), *overlooked_parents(snapshot))
+        return (
+            *detected,
+            *ignored_kinds(snapshot),
+            *snapshot.notes,
+            *unmodelled(snapshot),
+            *missing_kinds(snapshot),
+            *overlooked_parents(snapshot),
+        )
 
     def report(self) -> RenderableType:
         """Return a line: nodes and pods."""
@@ -93,6 +99,7 @@ def load(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
+    scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = unwatched,
 ) -> Cluster:
     """Load a cluster, as the command line does.
@@ -109,6 +116,8 @@ def load(
         Whether workloads get the pods that they lack.
     feature_gates : str
         ``"Name=false,..."``
+    scheduler_profiles : mapping, optional
+        Scheduler names, each with the kube-scheduler profile that stands in for it.
     watch : callable
         Called with the progress of loading.
 
@@ -130,7 +139,7 @@ def load(
         feature_gates=FeatureGates.parse(feature_gates),
         watch=watch,
     )
-    return _loaded(replace(snapshot, name=str(source)), version)
+    return _loaded(replace(snapshot, name=str(source)), version, scheduler_profiles)
 
 
 def live(
@@ -141,6 +150,7 @@ def live(
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: str = "",
+    scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = unwatched,
 ) -> Cluster:
     """Load the cluster that kubectl reaches; nothing is asked of it but lists (docs/live.md).
@@ -149,7 +159,7 @@ def live(
     ----------
     context, kubeconfig : str
         In kubectl's words; each kubectl's own where it is empty.
-    kube_version, now, expand, feature_gates, watch
+    kube_version, now, expand, feature_gates, scheduler_profiles, watch
         As in `load`.
 
     Raises
@@ -169,10 +179,13 @@ def live(
         feature_gates=FeatureGates.parse(feature_gates),
         watch=watch,
     )
-    return _loaded(snapshot, version)
+    return _loaded(snapshot, version, scheduler_profiles)
 
 
-def _loaded(snapshot: Snapshot, version: KubeVersion | None) -> Cluster:
+def _loaded(snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None) -> Cluster:
+    from ..instances.profiles import with_profiles
+
+    snapshot = with_profiles(snapshot, profiles or {})
     return Cluster(replace(snapshot, kube_version=version, release_note="") if version else snapshot)
 
 

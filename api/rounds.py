@@ -351,4 +351,4 @@ def fit(
         raise KubestowError(f"{pod!r} is no pod: a builder, the name of a pod, or a Path is one")
     wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
     found = fit_copies(snapshot, copied, wanted, options, progress, **hooks(progress))
-    return Fitted(noted(found, cluster.notes))
+    return Fitted(noted(found, (*cluster.notes, *copied.notes)))

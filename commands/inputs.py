@@ -111,6 +111,14 @@ def parse_kube_version(ctx: click.Context, param: click.Parameter, value: str | 
     return None if value is None else KubeVersion.parse(value, option=param.opts[0])
 
 
+def parse_profiles(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> dict[str, str]:
+    """Parse ``--scheduler-profile``."""
+    pairs = [text.partition("=") for text in value]
+    if not all(name for name, _, _ in pairs):
+        raise click.BadParameter("the scheduler name is missing; write NAME or NAME=PROFILE")
+    return {name: profile or "default-scheduler" for name, _, profile in pairs}
+
+
 kube_version_option = click.option(
     "--kube-version",
     metavar="VERSION",
@@ -137,6 +145,14 @@ input_options = options(
         callback=parse_kube_version,
         shell_complete=complete_kube_version,
         help="The kube-scheduler release, 1.33 to 1.37.  [default: the cluster's, else 1.36]",
+    ),
+    click.option(
+        "--scheduler-profile",
+        "scheduler_profiles",
+        metavar="NAME=PROFILE",
+        multiple=True,
+        callback=parse_profiles,
+        help="Schedule the pods of another scheduler with this profile. May be repeated.",
     ),
     click.option(
         "--format",
@@ -280,6 +296,7 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[L
     from ..api.clusters import live, load, weighted
 
     how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
+    how["scheduler_profiles"] = choices.get("scheduler_profiles")
     for name in instance_names(arguments, choices):
         start = time.monotonic()
         with progress_told() as progress:

@@ -53,8 +53,10 @@ from ..models.memory import no_collection
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
 from .expand import expand_controllers, unexpanded_notes
+from .gangs.translate import translated
 from .parsing.files import read_files
 from .parsing.objects import OBJECTS_UNHEARD, Objects
+from .unmodelled import unmodelled_fields
 
 
 def load_snapshot(
@@ -211,8 +213,13 @@ def _assemble(
         limit_ranges=objects.of(LimitRange),
         resource_quotas=objects.of(ResourceQuota),
         runtime_classes=objects.of(RuntimeClass),
+        custom_resources=objects.custom_resources(),
     )
-    if len(pods) == existing:
-        return snapshot
-    snapshot, rejections = with_new_pods(replace(snapshot, pods=pods[:existing]), pods[existing:])
-    return replace(snapshot, notes=(*snapshot.notes, *rejections))
+    rejections: list[str] = []
+    if len(pods) > existing:
+        snapshot, rejections = with_new_pods(replace(snapshot, pods=pods[:existing]), pods[existing:])
+    snapshot = translated(snapshot)
+    return replace(
+        snapshot,
+        notes=(*snapshot.notes, *rejections, *unmodelled_fields(snapshot, objects.unknown.unmodelled)),
+    )

@@ -6,6 +6,7 @@ from typing import Any
 import orjson
 
 from ..models.errors import InputError
+from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.quantity import SpelledFloat
 from ..models.kubernetes.snapshot_info import SnapshotInfo
 from ..models.memory import no_collection
@@ -31,7 +32,7 @@ def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[d
     by_key: dict[tuple[str, str], dict[str, Any]] = {}
 
     def keep(item: AnyObject, raw: dict[str, Any]) -> None:
-        by_key[item.kind, item.key] = reduced = plain(lean(type(item), raw))
+        by_key[qualified_kind(item), item.key] = reduced = plain(lean(type(item), raw))
         try:
             orjson.dumps(reduced)
         except orjson.JSONEncodeError:

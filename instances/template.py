@@ -19,6 +19,7 @@ from ..models.lifecycle.daemons import pinned_to
 from ..models.lifecycle.jobs import job_labels
 from ..models.lifecycle.owners import PodOwner, owner_key
 from ..models.lifecycle.pod_factory import PodFactory, from_template
+from .gangs.template import gang_template, new_gang_template
 from .parsing.documents import read_documents
 from .parsing.files import read_files
 from .parsing.objects import Objects
@@ -54,12 +55,6 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
         item for kind in get_args(PodOwner) for item in objects.of(kind) if not objects.has(*owner_key(item))
     ]
-    if len(sources) != 1:
-        raise InputError(
-            name, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
-        )
-    if len(groups) > 1:
-        raise InputError(name, "", "", f"has {len(groups)} PodGroups; what is needed is one, the gang")
     templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
     claims = (
         *_missing(objects.of(ResourceClaim), snapshot.resource_claims),
@@ -71,8 +66,19 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         priority_classes=(*snapshot.priority_classes, *objects.of(PriorityClass)),
         runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
     )
+    pods = [_new_pod(source, snapshot, name) for source in sources]
+    if gang := new_gang_template(replace(snapshot, name=name), sources, pods, objects.custom_resources()):
+        for member in gang.members or (gang.pod,):
+            _require_made(name, member, snapshot)
+        return replace(gang, claim_templates=templates, claims=claims)
+    if len(sources) != 1:
+        raise InputError(
+            name, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
+        )
+    if len(groups) > 1:
+        raise InputError(name, "", "", f"has {len(groups)} PodGroups; what is needed is one, the gang")
     classes = PriorityClasses(snapshot.priority_classes)
-    pod = _new_pod(sources[0], snapshot, name)
+    [pod] = pods
     admitted = [admit(group, classes, name) for group in groups]
     if admitted and _group_of(pod) != admitted[0].key:
         words = f"names no member of PodGroup {admitted[0].key}; its podGroupName would be {admitted[0].name}"
@@ -122,12 +128,23 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     found = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
     if not found and names_kind(name):
         source = find(snapshot, name, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
+        member = next(
+            (p for p in snapshot.pods if p is source or owner_key(p) == (source.kind, source.key)), None
+        )
         pod = _new_pod(source, snapshot, snapshot.name)
+        if (
+            gang := gang_template(snapshot, member)
+            if member
+            else new_gang_template(snapshot, [source], [pod], ())
+        ):
+            return gang
         return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
     if not found:
         raise KubestowError(f"--pod: '{name}' is no file, and no pod of {snapshot.name}")
     if len(found) > 1:
         raise KubestowError(f"--pod: '{name}' is one of {', '.join(pod.key for pod in found)}")
+    if gang := gang_template(snapshot, found[0]):
+        return gang
     factory = PodFactory(snapshot)
     template = _template(snapshot.name, factory.replacement(found[0]), snapshot.pod_groups, snapshot)
     return replace(template, owner=factory.owners.of(found[0]))

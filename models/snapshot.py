@@ -23,6 +23,7 @@ from .kubernetes.controllers import (
     Service,
     StatefulSet,
 )
+from .kubernetes.custom import CustomResource
 from .kubernetes.features import FeatureGates
 from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from .kubernetes.node import Node
@@ -124,3 +125,4 @@ class Snapshot:
     limit_ranges: tuple[LimitRange, ...] = ()
     resource_quotas: tuple[ResourceQuota, ...] = ()
     runtime_classes: tuple[RuntimeClass, ...] = ()
+    custom_resources: tuple[CustomResource, ...] = ()

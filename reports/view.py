@@ -11,10 +11,11 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from ..framework.index.missing import condition, readable
+from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.label_selectors import CompiledSelector
 from ..models.kubernetes.node import ZONE, Node
 from ..models.kubernetes.pod import Pod
-from ..models.kubernetes.requests import pod_requests, running_pod_requests
+from ..models.kubernetes.requests import held_requests, pod_requests
 from .words import listed
 
 _ABOUT: Final = ("priority", "class", "requests")
@@ -36,6 +37,8 @@ class View:
         Whether priorities, requests, zones and the like are shown.
     whole : bool
         Whether lists of names are whole, however long.
+    gates : FeatureGates
+        The release's gates, which decide what a resizing pod holds.
     """
 
     pods: Mapping[str, Pod] = field(default_factory=dict)
@@ -44,6 +47,7 @@ class View:
     selector: CompiledSelector | None = None
     wide: bool = False
     whole: bool = False
+    gates: FeatureGates = field(default_factory=FeatureGates)
 
     def shows(self, key: str) -> bool:
         """Whether a pod (`namespace/name`) has a row."""
@@ -104,7 +108,7 @@ class View:
         if pod is None:
             return ("",) * len(_ABOUT)
         spec = pod.spec
-        asked = running_pod_requests(pod) if spec.node_name else pod_requests(pod)
+        asked = held_requests(pod, self.gates) if spec.node_name else pod_requests(pod)
         requests = [f"{readable(resource, number)} {resource}" for resource, number in asked.items()]
         priority = "" if spec.priority is None else str(spec.priority)
         return priority, spec.priority_class_name or "", ", ".join(requests)

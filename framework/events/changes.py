@@ -10,10 +10,11 @@ from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import Final, NamedTuple
 
+from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.requests import running_pod_requests
+from ...models.kubernetes.requests import held_requests
 from ..index.group_names import group_name
 from . import events
 from .events import Action, ClusterEvent, Resource
@@ -63,6 +64,8 @@ RESOURCES: Final[dict[str, Resource]] = {
 }
 """Kinds of which every addition, update and deletion is one event; nodes and pods have finer ones."""
 
+_ALL_ON: Final = FeatureGates()
+
 
 def identity(pod: Pod) -> str:
     """Return what tells a pod from a later one of the same name: its uid, or its key where it has none."""
@@ -70,7 +73,9 @@ def identity(pod: Pod) -> str:
     return meta.uid or meta.key
 
 
-def occurrences(old: KubeObject | None, new: KubeObject | None) -> tuple[Occurrence, ...]:
+def occurrences(
+    old: KubeObject | None, new: KubeObject | None, gates: FeatureGates = _ALL_ON
+) -> tuple[Occurrence, ...]:
     """Return the events of one change, in the order in which the handlers make them.
 
     Parameters
@@ -84,7 +89,7 @@ def occurrences(old: KubeObject | None, new: KubeObject | None) -> tuple[Occurre
         Empty where the scheduler takes no notice: a kind that it does not watch, a heartbeat of a node.
     """
     if isinstance(new, Pod) or isinstance(old, Pod):
-        return _pod(_live(old), _live(new))
+        return _pod(_live(old), _live(new), gates)
     item = new if new is not None else old
     if isinstance(item, Node):
         return tuple(_node(old, new))
@@ -99,7 +104,7 @@ def _live(item: KubeObject | None) -> Pod | None:
     return item if isinstance(item, Pod) and not item.is_terminal else None
 
 
-def _pod(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
+def _pod(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
     if (
         old is not None
         and new is not None
@@ -107,21 +112,21 @@ def _pod(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
         and identity(old) != identity(new)
     ):
         # Informers may merge a deletion and the addition of a pod of the same name into one update.
-        return (*_pod(old, None), *_pod(None, new))
+        return (*_pod(old, None, gates), *_pod(None, new, gates))
     was_assigned = old is not None and bool(old.spec.node_name)
     is_assigned = new is not None and bool(new.spec.node_name)
     if was_assigned:
         if is_assigned or new is None:
-            return _assigned(old, new)
-        return (*_assigned(old, None), *_waiting(None, new))
+            return _assigned(old, new, gates)
+        return (*_assigned(old, None, gates), *_waiting(None, new))
     if is_assigned:
-        return (*_assigned(None, new), *_waiting(old, None))
+        return (*_assigned(None, new, gates), *_waiting(old, None))
     return _waiting(old, new)
 
 
-def _assigned(old: Pod | None, new: Pod | None) -> tuple[Occurrence, ...]:
+def _assigned(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
     if new is not None and old is not None:
-        return tuple([Occurrence(event, old, new) for event in pod_events(old, new)])
+        return tuple([Occurrence(event, old, new) for event in pod_events(old, new, gates)])
     if new is not None:
         return (Occurrence(events.ASSIGNED_POD_ADD, None, new),)
     if old is not None:
@@ -182,7 +187,7 @@ _NODE_CHANGES: Final[tuple[tuple[Callable[[Node, Node], bool], Action], ...]] = 
 _OF_NODES: Final = {action: ClusterEvent(Resource.NODE, action) for _, action in _NODE_CHANGES}
 
 
-def pod_events(old: Pod, new: Pod) -> tuple[ClusterEvent, ...]:
+def pod_events(old: Pod, new: Pod, gates: FeatureGates = _ALL_ON) -> tuple[ClusterEvent, ...]:
     """Return the events of a pod's update: one for each aspect that changed, else one general update."""
     if old.spec is new.spec and old.metadata is new.metadata and _same_in_status(old, new):
         return (
@@ -190,6 +195,8 @@ def pod_events(old: Pod, new: Pod) -> tuple[ClusterEvent, ...]:
         )  # as in most updates
     resource = Resource.ASSIGNED_POD if new.spec.node_name else Resource.UNSCHEDULABLE_POD
     found = [action for changed, action in _POD_CHANGES if changed(old, new)]
+    if _scaled_down(old, new, gates):
+        found.insert(found.count(Action.UPDATE_POD_LABEL), Action.UPDATE_POD_SCALE_DOWN)
     return tuple(ClusterEvent(resource, action) for action in found or [Action.UPDATE])
 
 
@@ -205,14 +212,13 @@ def _same_in_status(old: Pod, new: Pod) -> bool:
     )
 
 
-def _scaled_down(old: Pod, new: Pod) -> bool:
-    before, after = running_pod_requests(old), running_pod_requests(new)
+def _scaled_down(old: Pod, new: Pod, gates: FeatureGates) -> bool:
+    before, after = held_requests(old, gates), held_requests(new, gates)
     return any(name not in after or after[name] < amount for name, amount in before.items())
 
 
 _POD_CHANGES: Final[tuple[tuple[Callable[[Pod, Pod], bool], Action], ...]] = (
     (lambda old, new: old.metadata.labels != new.metadata.labels, Action.UPDATE_POD_LABEL),
-    (_scaled_down, Action.UPDATE_POD_SCALE_DOWN),
     (
         lambda old, new: bool(old.spec.scheduling_gates) and not new.spec.scheduling_gates,
         Action.UPDATE_POD_SCHEDULING_GATES_ELIMINATED,

@@ -98,7 +98,7 @@ def judge(
         pod = new
     hints = HintMap(_profile(case, gates, version), store, gates)
     verdicts = []
-    for happened in occurrences(old, new) if case.time is None else (time_event(case.time),):
+    for happened in occurrences(old, new, gates) if case.time is None else (time_event(case.time),):
         waiting = hints.matching(happened.event)
         # For other kinds there is no handler unless some plugin waits for the action.
         heard = bool(waiting) or isinstance(happened.old or happened.new, (Pod, Node))

@@ -46,7 +46,7 @@ class EventHandlers:
             The events that the change makes, whether or not any pod waits for them.
         """
         self._queue.objects.apply(old, new)
-        happened = occurrences(old, new)
+        happened = occurrences(old, new, self._queue.gates)
         if not happened:
             return ()
         if not self._queue.trees.known and isinstance(new or old, CompositePodGroup):

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.kubernetes.annotations import NON_PREEMPTIBLE
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
@@ -22,17 +24,17 @@ def spared(cluster: Cluster) -> Bools | None:
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
-    limits = cluster.snapshot.limits
-    if not limits.never and limits.evictions != 0 and not cluster.kept:
-        return None
     return cluster.memo("spared pods", partial(_spared, cluster))
 
 
-def _spared(cluster: Cluster) -> Bools:
+def _spared(cluster: Cluster) -> Bools | None:
     limits = cluster.snapshot.limits
+    kept = cluster.kept.union(i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations)
+    if not limits.never and limits.evictions != 0 and not kept:
+        return None
     return np.array(
         [
-            not i.terminating and (i.index in cluster.kept or limits.spares(i.namespace, i.labels))
+            not i.terminating and (i.index in kept or limits.spares(i.namespace, i.labels))
             for i in cluster.pods
         ],
         dtype=np.bool_,

@@ -21,7 +21,7 @@ from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyCon
 from ..index.group_names import GroupName, group_name
 from ..index.queue_order import queue_key
 from ..vocabulary.workload_cycles import V1_37, WorkloadCycle
-from .hierarchy import hierarchy
+from .hierarchy import hierarchy, knows_trees
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -282,6 +282,7 @@ class _Trees:
 
     def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)
+        self._native = knows_trees(cluster.gates)
         self._known = {r.key: len(pods) for r, pods in members.items() if not r.workload}
         self._queued: dict[str, list[PodInfo]] = {}
         self._at_odds: dict[str, str | None] = {}
@@ -295,7 +296,7 @@ class _Trees:
         """Return the name of a group's parent."""
         if self._hierarchy is None or not isinstance(spec, PodGroupSpec):
             return ""
-        return spec.parent_composite_pod_group_name or ""
+        return (spec.parent_composite_pod_group_name or "") if self._native or spec.translated_from else ""
 
     def waits(self, reference: GroupName) -> str | None:
         """Say what the tree of a PodGroup waits for."""
@@ -380,7 +381,7 @@ def _at_odds(
             "all pods in a single pod group should have the same .spec.schedulerName set, "
             f'got: "{other}" and "{name}"'
         )
-    if not cycle.one_priority or rules.version not in _ONE_PRIORITY:
+    if not cycle.one_priority or rules.spec.translated_from or rules.version not in _ONE_PRIORITY:
         return None
     own = rules.spec.priority
     priority = pods[0].priority if own is None else own

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 
 _GATE: Final = "CompositePodGroup"
+_TRANSLATED_LEVELS: Final = 32
 QUORUM: Final = "tree to meet quorum"
 """How upstream's text ends where a tree lacks groups, or one that it refers to."""
 
@@ -115,7 +116,7 @@ class Hierarchy:
     def is_too_deep(self, root: str) -> bool:
         """Whether a tree has more levels than one may have."""
         level = [Child(True, root)]
-        for _ in range(MOST_LEVELS):
+        for _ in range(_TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MOST_LEVELS):
             level = [child for node in level if node.composite for child in self.children.get(node.key, ())]
         return bool(level)
 
@@ -150,15 +151,13 @@ def knows_trees(gates: FeatureGates) -> bool:
 
 
 def hierarchy(cluster: "Cluster") -> Hierarchy | None:
-    """Return the trees of a cluster; None where its scheduler overlooks them."""
-    if not knows_trees(cluster.gates):
-        return None
+    """Return the trees of a cluster. A scheduler without trees has only the translated ones, or None."""
     return cluster.memo("group hierarchy", partial(_read, cluster))
 
 
 def overlooked_parents(snapshot: Snapshot) -> list[str]:
     """Return a line where PodGroups name parents that the release does not serve."""
-    parts = sum(bool(parent_of(item)) for item in snapshot.pod_groups)
+    parts = sum(bool(parent_of(item)) for item in snapshot.pod_groups if not item.spec.translated_from)
     if not parts or FeatureGates().known_to(snapshot.kube_version).enabled(_GATE):
         return []
     whose = "1 PodGroup is" if parts == 1 else f"{parts} PodGroups are"
@@ -168,9 +167,14 @@ def overlooked_parents(snapshot: Snapshot) -> list[str]:
     ]
 
 
-def _read(cluster: "Cluster") -> Hierarchy:
-    composites = {item.key: item for item in cluster.snapshot.composite_pod_groups}
-    pod_groups = {item.key: item for item in cluster.snapshot.pod_groups}
+def _read(cluster: "Cluster") -> Hierarchy | None:
+    native, snapshot = knows_trees(cluster.gates), cluster.snapshot
+    composites = {
+        item.key: item for item in snapshot.composite_pod_groups if native or item.spec.translated_from
+    }
+    pod_groups = {item.key: item for item in snapshot.pod_groups if native or item.spec.translated_from}
+    if not (native or (composites and cluster.gates.enabled("GangScheduling"))):
+        return None
     below: dict[str, list[CompositePodGroup | PodGroup]] = {}
     every: list[CompositePodGroup | PodGroup] = [*composites.values(), *pod_groups.values()]
     for item in every:

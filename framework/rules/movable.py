@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal
 
-from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from ...models.kubernetes.annotations import DO_NOT_DISRUPT, NON_PREEMPTIBLE, SAFE_TO_EVICT
 from ...models.kubernetes.controllers import Job
 from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.lifecycle.eviction import ignores_budgets
@@ -155,7 +155,7 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
         ("terminating", info.terminating),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
-        ("never-move", selected),
+        ("never-move", selected or (heeded and NON_PREEMPTIBLE in annotations)),
         ("safe-to-evict", heeded and annotations.get(SAFE_TO_EVICT) == "false"),
         ("do-not-disrupt", heeded and do_not_disrupt(pod, cluster.snapshot.now)),
         ("empty-dir", not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes)),

@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from ..cycle.budget_ledger import Ledger
     from ..state.state import State
 
-CONSTRAINED: Final = "workload aware preemption is not supported for pod groups with scheduling constraints"
 NO_PLUGIN: Final = "default preemption plugin is not registered, workload aware preemption is disabled"
 
 

@@ -2,6 +2,9 @@
 
 from typing import Final
 
+from ...models.kubernetes import coscheduling, kai, karpenter, kueue, volcano
+from ...models.kubernetes.annotations import GANG_NAMES, UNMODELLED_MARKS
+
 _KEYS_BY_PREFIX: Final = {
     "": "job-name controller-uid controller-revision-hash pod-template-hash metadata.name",
     "kubernetes.io/": "hostname os arch metadata.name",
@@ -20,7 +23,12 @@ _KEYS_BY_PREFIX: Final = {
     "batch.kubernetes.io/": "job-name controller-uid job-completion-index",
     "topology.": "ebs.csi.aws.com/zone gke.io/zone disk.csi.azure.com/zone cinder.csi.openstack.org/zone",
 }
-KEYS: Final = frozenset(prefix + name for prefix, names in _KEYS_BY_PREFIX.items() for name in names.split())
+KEYS: Final = frozenset(
+    prefix + name for prefix, names in _KEYS_BY_PREFIX.items() for name in names.split()
+) | {
+    *(*GANG_NAMES, *UNMODELLED_MARKS, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
+    *(volcano.PARTITION, volcano.PREEMPTABLE, kai.SUBGROUP, kai.QUEUE, kai.NODE_POOL, karpenter.NODE_POOL),
+}
 """Label and taint keys."""
 
 PROVISIONERS: Final = frozenset(
@@ -32,7 +40,7 @@ PROVISIONERS: Final = frozenset(
 )
 
 RESOURCES: Final = (
-    r"cpu|memory|pods|storage|ephemeral-storage|hugepages-\d+[KMGk]?i?"
+    r"cpu|memory|pods|nodes|storage|ephemeral-storage|hugepages-\d+[KMGk]?i?"
     r"|(nvidia|amd)\.com/gpu|nvidia\.com/mig-\d+g\.\d+gb|google\.com/tpu"
 )
 RESOURCE_DOMAINS: Final = ("nvidia.com", "amd.com", "google.com")

@@ -8,6 +8,7 @@ import orjson
 from pydantic import BaseModel
 
 from ...models.kubernetes.kinds import find_kind
+from ...models.kubernetes.kueue import GATES
 from ...models.progress import ProgressListener, unwatched
 from .texts import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, Texts
 from .walk import rewritten
@@ -28,7 +29,7 @@ class Anonymiser:
     def __init__(self) -> None:
         self.notes: list[str] = []
         self._words = Words()
-        self._words.keep((*KNOWN_DRIVERS, STANDARD_ATTRIBUTES))
+        self._words.keep((*GATES, *KNOWN_DRIVERS, STANDARD_ATTRIBUTES))
         self._texts = Texts(self._words)
         self._sets: list[tuple[str, tuple[str, ...]]] = []
         self._deployments: set[str] = set()

@@ -8,11 +8,16 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, Final
 
+import orjson
+
 from ...models.kubernetes.annotations import (
     BETA_CLASS,
     COMPLETION_INDEX,
     DO_NOT_DISRUPT,
     EXTENDED_RESOURCE_CLAIM,
+    GANG_COUNTS,
+    GANG_LEVELS,
+    GANG_NAMES,
     INDEX_FAILURES,
     IS_DEFAULT_CLASS,
     MIGRATED_PLUGINS,
@@ -26,9 +31,11 @@ from ...models.kubernetes.annotations import (
     SELECTED_NODE,
 )
 from ...models.kubernetes.images import normalized
-from ...models.kubernetes.kinds import API_GROUPS, KINDS
+from ...models.kubernetes.kinds import API_GROUPS, CUSTOM_KINDS, KINDS
 from ...models.kubernetes.kube_version import minor_of
+from ...models.kubernetes.kueue import SLICE_LAYERS, SliceLayer
 from ...models.kubernetes.label_selectors import int64
+from ...models.kubernetes.volcano import PREEMPTABLE, RegexMatch
 from . import public
 from .cel import Selector
 
@@ -61,7 +68,7 @@ _CONDITIONS: Final = frozenset(
         *("Ready", "PodScheduled", "Initialized", "ContainersReady", "PodReadyToStartContainers"),
         *("DisruptionTarget", "NodeProvisioningInProgress", "PodResizePending", "PodResizeInProgress"),
         *("MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable"),
-        *("Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"),
+        *("Finished", "Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"),
     )
 )
 _REASONS: Final = frozenset(
@@ -97,6 +104,7 @@ class Texts:
             "enum": lambda text: text if re.fullmatch(public.API_VALUES, text) else words.word("kind", text),
             "resource_domain": self._resource_domain,
             "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
+            "node_pattern": self._node_pattern,
             "group": self._group,
             "kind": self._kind,
             "condition": lambda text: text if text in _CONDITIONS else self._words.word("name", text),
@@ -114,6 +122,7 @@ class Texts:
         self._maps: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
             "labels": lambda key, value: (self.key(key), self.value(key, value)),
             "amounts": lambda name, amount: (self._resource(name), amount),
+            "flavors": lambda name, flavor: (self._resource(name), words.word("name", flavor or "")),
             "quotas": lambda name, amount: (self._quota(name), amount),
             "named": lambda name, value: (self._words.word("name", name), value),
             "qualified": lambda name, value: (self._qualified(name), value),
@@ -140,6 +149,8 @@ class Texts:
     def value(self, key: str, text: Any) -> Any:
         """Return the new value of a label or taint."""
         if not isinstance(text, str) or (key in self.numeric and int64(text) is not None):
+            return text
+        if key == PREEMPTABLE and text in ("true", "false"):
             return text
         if _ZONES.fullmatch(key) and well_known(key):
             return _SEVERAL_ZONES.join(map(self._zone, text.split(_SEVERAL_ZONES)))
@@ -173,7 +184,22 @@ class Texts:
         return f"{group if group in API_GROUPS else self._words.word('driver', group)}{slash}{version}"
 
     def _kind(self, text: str) -> str:
-        return text if text in KINDS else self._words.word("kind", text)
+        known = text in KINDS or any(text == kind for kind, _ in CUSTOM_KINDS)
+        return text if known else self._words.word("kind", text)
+
+    def _node_pattern(self, pattern: str) -> str:
+        """Return a pattern that lists the new names of the matching nodes."""
+        names = RegexMatch(pattern=pattern).select(self._words.of("node")) if self._words.settled else ()
+        return f"^({'|'.join(self._words.word('node', name) for name in names)})$"
+
+    def _slice_layers(self, text: str) -> str:
+        try:
+            layers = [SliceLayer.model_validate(item) for item in orjson.loads(text)]
+        except (ValueError, TypeError):
+            return ""
+        return orjson.dumps(
+            [{"topology": self.key(item.topology), "size": item.size} for item in layers]
+        ).decode()
 
     def _resource(self, name: str) -> str:
         if name.startswith(_CLASS_RESOURCE):
@@ -249,7 +275,11 @@ class Texts:
             return text
         if key == SELECTED_NODE:
             return self._words.word("node", text)
-        if key == BETA_CLASS:
+        if key in GANG_LEVELS:
+            return self.key(text)
+        if key == SLICE_LAYERS:
+            return self._slice_layers(text)
+        if key == BETA_CLASS or key in GANG_NAMES:
             return self._words.word("name", text)
         if key == MIRROR:
             return self._words.word("uid", text)
@@ -259,10 +289,10 @@ class Texts:
             return ",".join(self._words.word("name", name) for name in text.split(","))
         if key == DO_NOT_DISRUPT and re.fullmatch(r"([\d.]+(h|m|s|ms))+", text):
             return text
-        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED):
+        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, PREEMPTABLE):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)
-        if key in (REVISION, COMPLETION_INDEX, INDEX_FAILURES, RUNS_FOR):
+        if key in (REVISION, COMPLETION_INDEX, INDEX_FAILURES, RUNS_FOR, *GANG_COUNTS):
             return text if int64(text) is not None else ""
         return ""

@@ -11,6 +11,7 @@ from ...models.kubernetes.resource_api import Device, DeviceCapacity, ResourceCl
 from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_requests
 from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
+from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
 from ..parsing.lean import keep_stored
 from ..parsing.unknown_fields import Part, shape_of, spellings
@@ -19,7 +20,7 @@ from .texts import Texts
 
 _DEVICES: Final = "resource.k8s.io/v1"
 _SOURCES: Final = (Volume, PersistentVolumeSpec)
-_NUMERIC: Final = ("Gt", "Lt")
+_NUMERIC: Final = ("Gt", "Lt", "Gte", "Lte")
 
 
 class _Field(NamedTuple):
@@ -63,6 +64,8 @@ def _part(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[
         if field is None:
             if model in _SOURCES and name in VOLUME_SOURCES and value is not None:
                 written[name] = {}
+            elif name in UNMODELLED_FIELDS and value not in ([], {}):
+                written[name] = None
             continue
         new = (
             _pair(texts, raw, name, value)

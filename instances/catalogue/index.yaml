@@ -760,6 +760,20 @@ instances:
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
+- name: kueue-free-a-rack
+  title: Two moves free a rack for a Kueue Job
+  story: >-
+    A suspended Job needs 16 GPUs in one rack. Two racks have 22 free GPUs between them, but inference pods
+    run in both. `kubestow rebalance kueue-free-a-rack --goal admit` empties the rack that needs fewer moves.
+  source: "written for kubestow; docs/free-a-rack.md walks through it"
+  greedy: >-
+    leaves the Job pending.
+  optimal: >-
+    leaves it pending too, unless pods may move.
+  needs: [PodGroup]
+  expect:
+    greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
+    optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: rebalance-half-used
   title: Three half-used nodes of which one is enough
   story: >-

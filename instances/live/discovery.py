@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import KubeSchedulerConfiguration
-from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ..dump import resource
@@ -30,6 +30,8 @@ def _asked() -> Iterator[Asked]:
         if issubclass(model, KubeObject) and model not in (KubeSchedulerConfiguration, SnapshotInfo):
             version: str = model.model_fields["api_version"].default
             yield Asked(kind, version.rpartition("/")[0], resource(kind).partition(".")[0], model)
+    for (kind, group), custom in CUSTOM_KINDS.items():
+        yield Asked(kind, group, resource(kind).partition(".")[0], custom)
 
 
 ASKED: Final = tuple(_asked())
@@ -65,19 +67,19 @@ def discover(client: Client) -> list[Served]:
     """
     try:
         versions = _versions(client)
-        found: dict[str, Served] = {}
+        found: dict[Asked, Served] = {}
         for group in dict.fromkeys(item.group for item in ASKED):
             for version in versions.get(group, ()):
                 for served in _resources(client, group, version):
-                    known = found.get(served.asked.kind)
+                    known = found.get(served.asked)
                     if known is None or served.api_version == _own_version(served.asked):
-                        found[served.asked.kind] = served
+                        found[served.asked] = served
     except Refused as error:
         if error.status == 401:
             words = "the cluster does not accept kubectl's credentials"
             raise KubestowError(f"{words}: {error}") from None
         raise KubestowError(f"the cluster does not say what it serves: {error}; {_NEEDED}") from None
-    return [found[item.kind] for item in ASKED if item.kind in found]
+    return [found[item] for item in ASKED if item in found]
 
 
 def _own_version(asked: Asked) -> str:

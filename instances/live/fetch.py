@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.progress import ProgressListener, unwatched
 from ..parsing.lean import lean
@@ -61,7 +62,12 @@ class Fetch:
         there = {item.asked.kind for item in served}
         if not there.issuperset(_ESSENTIAL):
             raise KubestowError("what answers is no cluster: it serves no lists of nodes or no lists of pods")
-        self.unserved.extend(item.kind for item in ASKED if item.kind not in there)
+        models = {item.asked.model for item in served}
+        self.unserved.extend(
+            item.kind
+            for item in ASKED
+            if item.model not in models and not issubclass(item.model, CustomResource)
+        )
         if self._namespace:
             self.notes.append(
                 "only objects of one namespace were asked for: pods of other namespaces take no room here, "

@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
+from ...models.kubernetes.karpenter import NodePool
 from ...models.kubernetes.node import ZONE
 from ..crowds import MOST_NODES
 from ..manifests import snapshot_of
-from ..parsing.documents import the_document
+from ..parsing.documents import read_documents, the_document
 from ..parsing.field_reader import Section
 from ..parsing.files import read_file
+from ..parsing.objects import Objects
 from ..raw_objects import plain
 from .bundled import locate
 from .karpenter import offers_of
@@ -37,8 +39,12 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
     """
     offers: list[Offer] = []
     limits: list[GroupLimits] = []
+    objects = Objects()
     for path in paths:
         file, content = read_file(locate(str(path)), "node groups")
+        if b"NodePool" in content and all(map(_is_object, read_documents(file, content))):
+            objects.add_file(file, content)
+            continue
         found = read_catalogue(file, the_document(file, content, "node groups"))
         for kind, new, known in (
             ("node groups", {item.name for item in found.limits}, {item.name for item in limits}),
@@ -48,7 +54,20 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
                 raise InputError(file, "", "nodeGroups", f"two {kind} are called {name!r}")
         offers += found.offers
         limits += found.limits
-    return Catalogue(tuple(offers), tuple(limits))
+    for file, pool in objects.with_files(NodePool) if not offers else ():
+        raise InputError(
+            file,
+            f"NodePool {pool.name}",
+            "",
+            "has no sizes or prices; also pass a catalogue of instance types",
+        )
+    return Catalogue(tuple(offers), tuple(limits), pools=objects.of(NodePool))
+
+
+def _is_object(document: Any) -> bool:
+    return document is None or (
+        isinstance(document, dict) and document.get("kind", KIND) != KIND and "autoscaler" not in document
+    )
 
 
 def read_catalogue(file: str, document: Any) -> Catalogue:

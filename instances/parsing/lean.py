@@ -49,7 +49,8 @@ def _lean(model: type[BaseModel], raw: Any, drop: FieldFilter | None) -> Any:
     kept: dict[str, Any] = {}
     for field, value in raw.items():
         if field not in shape.known:
-            kept[field] = None
+            if not shape.partial or shape.nearest(str(field)):
+                kept[field] = [] if field in unread and value in ([], {}) else None
         elif field in unread and field not in _ALSO_READ:
             kept |= _unread(model, field, value, drop)
         elif drop and drop(model, field):

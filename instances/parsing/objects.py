@@ -7,8 +7,9 @@ from typing import Any, Final, TypeVar
 from ...models.errors import InputError
 from ...models.kubernetes.base import Kept
 from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.defaulting import default_pod
-from ...models.kubernetes.kinds import KINDS, find_kind
+from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified_kind
 from ...models.kubernetes.meta import KubeObject, generated_name
 from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, unwatched
@@ -176,7 +177,7 @@ class Objects:
 
     def _is_newest(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
         """Whether to keep an object. Collectors such as must-gather save some twice, at different times."""
-        key = (item.kind, item.key)
+        key = (qualified_kind(item), item.key)
         version = resource_version(raw) if isinstance(file, MemberName) else 0
         before = self._versions.get(key, 0)
         if version > before:
@@ -206,7 +207,7 @@ class Objects:
 
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object that is known to be right and new."""
-        self._known[item.kind, item.key] = (file, place, item)
+        self._known[qualified_kind(item), item.key] = (file, place, item)
         self._items.setdefault(type(item), {})[item.key] = (file, item)
 
     def has(self, kind: str, key: str) -> bool:
@@ -216,6 +217,10 @@ class Objects:
     def of(self, model: type[T]) -> tuple[T, ...]:
         """Return the objects of a kind."""
         return tuple(item for _, item in self._items.get(model, {}).values())
+
+    def custom_resources(self) -> tuple[CustomResource, ...]:
+        """Return the custom resources, kind by kind."""
+        return tuple(item for model in CUSTOM_KINDS.values() for item in self.of(model))
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return the objects of a kind, each after its file."""

@@ -88,7 +88,7 @@ def is_manifest(document: Any) -> bool:
 def resembles_manifest(file: str, content: bytes) -> bool:
     """Whether a file that cannot be parsed may hold objects that are read.
 
-    Redaction often breaks the custom resources of a support bundle, and those are never read.
+    Redaction often breaks the custom resources of a support bundle, so those are skipped with a note.
     """
     content = content.replace(b"\0", b"")  # UTF-16
     groups = {group.decode() for group in _API_VERSION.findall(content)}

@@ -14,10 +14,12 @@ from pydantic import AliasChoices, BaseModel
 from pydantic.fields import FieldInfo
 
 from ...models.errors import InputError
+from ...models.kubernetes.custom import CustomPart
 from ...models.kubernetes.resource_api import Device
-from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
+from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS, UNREAD_FIELDS
 
 _MOST_NOTES: Final = 5
+_MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
 # Parts of earlier versions, which the models read in the shape of the newest one.
 _EARLIER: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
 # What these hold is another kind for each plugin.
@@ -38,10 +40,15 @@ class UnknownFields:
     def __init__(self) -> None:
         self._count: Counter[tuple[str, str]] = Counter()
         self._first: dict[tuple[str, str], tuple[str, Unknown]] = {}
+        self.unmodelled: dict[tuple[str, str], set[str]] = {}
+        """By kind and field, the objects that use one of `UNMODELLED_FIELDS`."""
 
     def look_at(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> None:
         """Look through an object that a model reads; `title` says which one it is, where that is needed."""
         for found in unknown_fields(model, raw):
+            if (field := found.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
+                self.unmodelled.setdefault((model.model_fields["kind"].default, field), set()).add(title())
+                continue
             kind = (model.__name__, _INDEX.sub("", found.path))
             self._count[kind] += 1
             if self._count[kind] == 1:
@@ -84,8 +91,9 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
     if nested is None:
         for name in names:
             if isinstance(name, str) and name not in shape.known:
-                near = get_close_matches(name, shape.known, n=1)
-                yield Unknown(f"{path}{name}", near[0] if near else "")
+                near = shape.nearest(name)
+                if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
+                    yield Unknown(f"{path}{name}", near)
         nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts)
         if shape.known.issuperset(names):
             shape.checked[names] = nested
@@ -120,10 +128,20 @@ class Shape:
     """
 
     def __init__(self, model: type[BaseModel]) -> None:
-        self.known: frozenset[str] = UNREAD_FIELDS.get(model.__name__, frozenset())
+        self.known: frozenset[str] = UNREAD_FIELDS.get(model.__name__, frozenset()) - UNMODELLED_FIELDS
+        self.partial = issubclass(model, CustomPart)
+        self._nearest: dict[str, str] = {}
         self.parts: dict[str, Part] = {}
         self.checked: dict[tuple[str, ...], tuple[tuple[str, Part], ...]] = {}
         self.model = model
+
+    def nearest(self, name: str) -> str:
+        """Return the known field that an unknown one may be a misspelling of, or an empty string."""
+        if name not in self._nearest:
+            self._nearest[name] = "".join(
+                get_close_matches(name, self.known, 1, _MISSPELT if self.partial else 0.6)
+            )
+        return self._nearest[name]
 
     def fill(self) -> None:
         """Find the fields, those of parts included; a shape may hold itself."""

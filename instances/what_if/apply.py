@@ -10,6 +10,8 @@ from ...models.inputs import changes
 from ...models.inputs.changes import Change, Changed, ChangeSet
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.validation import check, read
+from ..gangs.hypernodes import with_tier_labels
+from ..gangs.translate import retranslated
 from ..manifests import snapshot_of
 from .fields import patch, set_field
 from .nodes import add, cordon, remove, zone_down
@@ -40,7 +42,9 @@ def changed_by(snapshot: Snapshot, change_set: ChangeSet) -> Changed:
         except KubestowError as error:
             action = next(iter(change.document()))
             raise KubestowError(f"{change_set.name}: changes[{number}]: {action}: {error}") from None
-    return changed
+    if any(isinstance(change, changes.ScaleWorkload | changes.UseProfile) for change in change_set.changes):
+        return replace(changed, snapshot=retranslated(changed.snapshot))
+    return replace(changed, snapshot=with_tier_labels(changed.snapshot))
 
 
 def _groups(snapshot: Snapshot, change_set: ChangeSet) -> Snapshot | None:

@@ -6,12 +6,13 @@ Prices are whole millionths, so that sums of them are exact.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from decimal import ROUND_HALF_EVEN, Decimal
 from functools import cached_property
 from typing import Any, Final
 
+from ..kubernetes.karpenter import NodePool
 from .changes import AddNodes, ChangeSet
 
 MILLION: Final = 1_000_000
@@ -53,12 +54,28 @@ class GroupLimits:
     most: int | None = None
 
 
+@dataclass(frozen=True, eq=False)
+class SharedLimit:
+    """A limit across groups: the weighted number of new nodes, by offer index, is at most `most`."""
+
+    name: str
+    weights: Mapping[int, int]
+    most: int
+
+    def left(self, counts: Sequence[int]) -> int:
+        """Return what remains after a purchase; negative if it exceeds the limit."""
+        return self.most - sum(weight * counts[k] for k, weight in self.weights.items())
+
+
 @dataclass(frozen=True)
 class Catalogue:
     """All that can be bought: offers, and the limits of their groups."""
 
     offers: tuple[Offer, ...]
     limits: tuple[GroupLimits, ...]
+    shared: tuple[SharedLimit, ...] = ()
+    pools: tuple[NodePool, ...] = ()
+    """NodePools from the same files, not yet combined with the offers."""
 
     @cached_property
     def _by_group(self) -> dict[str, tuple[int, ...]]:
@@ -85,7 +102,7 @@ class Catalogue:
             bought = sum(counts[k] for k in self.of_group(limits.name))
             if bought < limits.least or (limits.most is not None and bought > limits.most):
                 return False
-        return True
+        return all(limit.left(counts) >= 0 for limit in self.shared)
 
     def change_set(self, counts: tuple[int, ...]) -> ChangeSet:
         """Return a purchase as changes of a cluster, for `kubestow what-if`."""

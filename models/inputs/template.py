@@ -9,6 +9,7 @@ from functools import cached_property
 from itertools import count, islice
 from typing import TypeVar
 
+from ..kubernetes.config import KubeSchedulerConfiguration
 from ..kubernetes.meta import KubeObject, ObjectMeta
 from ..kubernetes.pod import Pod, PodSchedulingGroup, PodStatus
 from ..kubernetes.resource_api import ResourceClaimTemplate
@@ -34,6 +35,12 @@ class Template:
         The pod's workload; a StatefulSet gives each copy its own volume claims.
     claim_templates, claims : tuple
         Objects from the template's file that the cluster does not have yet.
+    tree, members : tuple
+        Instead of `group`, for a gang of different pods or with subgroups: its groups, root first, and pods.
+    configuration : KubeSchedulerConfiguration or None
+        Replaces the cluster's, to add a profile for the template's scheduler.
+    notes : tuple of str
+        What is not modelled about the template.
     """
 
     pod: Pod
@@ -41,17 +48,21 @@ class Template:
     owner: KubeObject | None = None
     claim_templates: tuple[ResourceClaimTemplate, ...] = ()
     claims: tuple[KubeObject, ...] = ()
+    tree: tuple[PodGroup | CompositePodGroup, ...] = ()
+    members: tuple[Pod, ...] = ()
+    configuration: KubeSchedulerConfiguration | None = None
+    notes: tuple[str, ...] = ()
 
     @property
     def key(self) -> str:
         """The name of what is copied."""
-        return self.pod.key if self.group is None else self.group.key
+        return (self.tree[0] if self.tree else self.group or self.pod).key
 
     @property
     def size(self) -> int:
         """Pods of one copy."""
         gang = None if self.group is None else self.group.spec.scheduling_policy.gang
-        return 1 if gang is None or gang.min_count is None else gang.min_count
+        return (len(self.members) or 1) if gang is None or gang.min_count is None else gang.min_count
 
     @property
     def level(self) -> int:
@@ -67,6 +78,7 @@ class Template:
         """
         doubled = replace(
             snapshot,
+            configuration=self.configuration or snapshot.configuration,
             pods=tuple(map(_doubled, snapshot.pods)),
             pod_groups=tuple(map(_doubled, snapshot.pod_groups)),
             composite_pod_groups=tuple(map(_doubled, snapshot.composite_pod_groups)),
@@ -89,21 +101,41 @@ class Template:
 
     def _copies(self, snapshot: Snapshot, factory: PodFactory) -> Iterator[list[KubeObject]]:
         """Store one copy after another, yielding its pods and claims."""
-        pod = with_spec(self.pod, priority=self.level, node_name=None)
-        pod = after_failed_attempt(pod.model_copy(update={"status": PodStatus(phase="Pending")}))
-        pod_names = _unused(pod, snapshot.pods, snapshot.now)
-        for meta in _unused(self.group or pod, snapshot.pod_groups, snapshot.now):
-            if group := self.group:
+        groups = self.tree or ((self.group,) if self.group else ())
+        pending = PodStatus(phase="Pending")
+        pods = [
+            after_failed_attempt(
+                with_spec(pod, priority=self.level, node_name=None).model_copy(update={"status": pending})
+            )
+            for pod in self.members or [self.pod] * self.size
+        ]
+        pod_names = _unused(self.pod, snapshot.pods, snapshot.now)
+        group_names = _unused(
+            (*groups, self.pod)[0], (*snapshot.pod_groups, *snapshot.composite_pod_groups), snapshot.now
+        )
+        while True:
+            renamed: dict[str | None, str] = {}
+            for group, meta in zip(groups, group_names, strict=False):
                 # A group without a priority has 0. State the level, so that no copy preempts another.
-                unstated = group.spec.priority is None and self.pod.priority
-                spec = group.spec.model_copy(update={} if unstated else {"priority": self.level})
+                unstated = group.spec.priority is None and self.pod.priority and not self.tree
+                update: dict[str, object] = {} if unstated else {"priority": self.level}
+                if parent := renamed.get(group.spec.parent_composite_pod_group_name):
+                    update["parent_composite_pod_group_name"] = parent
+                spec = group.spec.model_copy(update=update)
                 factory.store(
                     [group.model_copy(update={"metadata": meta, "spec": spec, "status": PodGroup().status})]
                 )
-                pod = with_spec(pod, scheduling_group=PodSchedulingGroup(pod_group_name=meta.name))
+                renamed[group.name] = meta.name
             objects: list[KubeObject] = []
-            for member in islice(pod_names, self.size):
-                made = factory.with_claims(pod.model_copy(update={"metadata": member}), self.owner)
+            for pod, meta in zip(pods, pod_names, strict=False):
+                copy = pod.model_copy(
+                    update={"metadata": meta.model_copy(update={"labels": pod.metadata.labels})}
+                )
+                if groups:
+                    own = pod.spec.scheduling_group if self.tree else None
+                    name = renamed[own.pod_group_name if own else groups[0].name]
+                    copy = with_spec(copy, scheduling_group=PodSchedulingGroup(pod_group_name=name))
+                made = factory.with_claims(copy, self.owner)
                 factory.store(made)
                 objects += made
             yield objects

@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from . import kai, kueue, volcano
+
 BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 SELECTED_NODE: Final = "volume.kubernetes.io/selected-node"
 BETA_CLASS: Final = "volume.beta.kubernetes.io/storage-class"
@@ -22,8 +24,42 @@ VPA_UPDATES: Final = "vpaUpdates"
 RUNS_FOR: Final = "simulate.kubestow/runs-for-ns"
 """How long a pod of a simulation runs once it has started, until it succeeds (nanoseconds)."""
 
+NON_PREEMPTIBLE: Final = "kubestow/non-preemptible"
+"""Set when reading a pod that its gang scheduler never preempts."""
+
+GANG_NAMES: Final = (
+    *(kueue.QUEUE, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME, kueue.ROLE_HASH, kueue.SET_GROUP),
+    *(*volcano.GROUP_NAMES, volcano.TASK, kai.GROUP_NAME, kai.TOPOLOGY),
+)
+GANG_LEVELS: Final = (kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kai.REQUIRED, kai.PREFERRED)
+GANG_COUNTS: Final = (
+    kueue.GROUP_TOTAL,
+    kueue.MIN_PARALLELISM,
+    kueue.SLICE_SIZE,
+    kai.MIN_MEMBER,
+    volcano.MIN_MEMBER,
+)
+
+UNMODELLED_MARKS: Final = frozenset(
+    (
+        *("gpu-fraction", "gpu-memory", "gpu-fraction-num-devices", "kai.scheduler/segment-size"),
+        *(
+            "volcano.sh/numa-topology-policy",
+            "volcano.sh/revocable-zone",
+            "volcano.sh/task-topology-affinity",
+        ),
+        *("volcano.sh/network-topology-mode", "volcano.sh/network-topology-highest-tier"),
+        *("pod-group.scheduling.sigs.k8s.io", "pod-group.scheduling.sigs.k8s.io/name"),
+        *("gang.scheduling.koordinator.sh/name", "yunikorn.apache.org/task-group-name"),
+        *("alpha.jobset.sigs.k8s.io/exclusive-topology", "leaderworkerset.sigs.k8s.io/exclusive-topology"),
+    )
+)
+"""Pod annotations and labels that affect placement elsewhere; they are only reported."""
+
 READ_ANNOTATIONS: Final = frozenset(
     (
+        *(*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, *UNMODELLED_MARKS),
+        *(kueue.SLICE_LAYERS, volcano.PREEMPTABLE, NON_PREEMPTIBLE),
         *(BIND_COMPLETED, SELECTED_NODE, BETA_CLASS, IS_DEFAULT_CLASS, MIGRATED_PLUGINS),
         *(EXTENDED_RESOURCE_CLAIM, REVISION, COMPLETION_INDEX, MIRROR, RUNS_FOR),
         *(

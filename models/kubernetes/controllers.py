@@ -9,6 +9,7 @@ from .label_selectors import LabelSelector
 from .meta import Condition, KubeObject
 from .pod import PodTemplateSpec
 from .policy import IntOrText
+from .scheduling import GroupSpec
 from .storage import PersistentVolumeClaim
 
 
@@ -165,6 +166,7 @@ class JobSpec(KubeModel):
     parallelism: Int32 | None = None
     completions: Int32 | None = None
     completion_mode: str = "NonIndexed"
+    scheduling: GroupSpec | None = None
     suspend: Bool = False
     backoff_limit: Int32 | None = None
     backoff_limit_per_index: Int32 | None = None

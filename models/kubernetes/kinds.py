@@ -4,6 +4,10 @@ from . import (
     admission_policies,
     config,
     controllers,
+    coscheduling,
+    kai,
+    karpenter,
+    kueue,
     node,
     pod,
     policy,
@@ -11,8 +15,10 @@ from . import (
     scheduling,
     snapshot_info,
     storage,
+    volcano,
 )
 from .config import KubeSchedulerConfiguration
+from .custom import CustomResource
 from .kind_names import KIND_NAMES
 from .meta import KubeObject
 
@@ -34,10 +40,34 @@ KINDS: dict[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = {
 }
 """Kind to class, for every kind that is read."""
 
+CUSTOM_KINDS: dict[tuple[str, str], type[CustomResource]] = {
+    (model.model_fields["kind"].default, model.model_fields["api_version"].default.partition("/")[0]): model
+    for model in (
+        *(
+            kueue.KueueWorkload,
+            kueue.ResourceFlavor,
+            kueue.KueueTopology,
+            kueue.LocalQueue,
+            kueue.ClusterQueue,
+        ),
+        *(volcano.VolcanoPodGroup, volcano.VolcanoJob, volcano.HyperNode),
+        *(kai.KaiPodGroup, kai.KaiTopology, coscheduling.CoschedulingPodGroup, karpenter.NodePool),
+    )
+}
+"""The custom resources that are read, by kind and API group."""
+
 API_GROUPS = frozenset(
-    model.model_fields["api_version"].default.rpartition("/")[0] for model in KINDS.values()
+    model.model_fields["api_version"].default.rpartition("/")[0]
+    for model in (*KINDS.values(), *CUSTOM_KINDS.values())
 )
 """The API groups of those kinds; the core group is the empty string."""
+
+
+def qualified_kind(item: KubeObject | KubeSchedulerConfiguration) -> str:
+    """Return an object's kind, followed by its API group if it is a custom resource."""
+    return (
+        f"{item.kind}.{item.api_version.partition('/')[0]}" if isinstance(item, CustomResource) else item.kind
+    )
 
 
 def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedulerConfiguration] | None:
@@ -45,6 +75,8 @@ def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedu
 
     Other groups have kinds of the same names: Volcano's Job and PodGroup, Kueue's Workload.
     """
+    if custom := CUSTOM_KINDS.get((kind, api_version.partition("/")[0])):
+        return custom
     model = KINDS.get(kind)
     if model is None:
         return None

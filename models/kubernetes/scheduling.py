@@ -81,6 +81,8 @@ class GroupSpec(KubeModel):
     priority_class_name: str | None = None
     priority: Int32 | None = None
     preemption_policy: PreemptionPolicy | None = None
+    translated_from: Literal["Kueue", "Volcano", "KAI", "Coscheduling", "Job"] | None = None
+    """Not an upstream field: the system whose gang this group represents. Upstream's limits do not apply."""
 
     early_modes: ClassVar[Mapping[str, DisruptionMode]] = {"Pod": "single", "PodGroup": "all"}
     """v1alpha2's words for modes."""

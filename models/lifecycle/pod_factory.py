@@ -16,7 +16,7 @@ from ..kubernetes.defaulting import default_pod
 from ..kubernetes.meta import Condition, KubeObject
 from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
 from ..kubernetes.resource_api import ResourceClaim
-from ..kubernetes.scheduling import PodGroup
+from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
 from .daemons import is_daemon
@@ -84,6 +84,7 @@ class PodFactory:
         )
         self._pods = {item.key: item for item in snapshot.pods}
         self._groups = {item.key: item for item in snapshot.pod_groups}
+        self._composites = {item.key: item for item in snapshot.composite_pod_groups}
         self._devices = {item.key: item for item in snapshot.resource_claims}
         self._volumes = {item.key: item for item in snapshot.persistent_volume_claims}
         self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}
@@ -255,6 +256,7 @@ class PodFactory:
         stores: dict[type, dict[str, Any]] = {
             Pod: self._pods,
             PodGroup: self._groups,
+            CompositePodGroup: self._composites,
             ResourceClaim: self._devices,
             PersistentVolumeClaim: self._volumes,
         }
@@ -267,6 +269,7 @@ class PodFactory:
             self._snapshot,
             pods=tuple(self._pods.values()),
             pod_groups=tuple(self._groups.values()),
+            composite_pod_groups=tuple(self._composites.values()),
             resource_claims=tuple(self._devices.values()),
             persistent_volume_claims=tuple(self._volumes.values()),
             resource_quotas=self.quotas.updated(),

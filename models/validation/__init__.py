@@ -10,6 +10,7 @@ from typing import Any
 
 from ..errors import InputError
 from ..kubernetes.config import KubeSchedulerConfiguration
+from ..kubernetes.kinds import qualified_kind
 from ..kubernetes.meta import KubeObject
 from .common import metadata_faults
 from .config import configuration_faults
@@ -21,6 +22,7 @@ from .controllers import (
     stateful_set_faults,
 )
 from .creation import creation_faults
+from .custom import kueue_workload_faults, volcano_job_faults
 from .faults import Fault, Faults
 from .node import node_faults
 from .pod import pod_faults
@@ -70,6 +72,8 @@ RULES: dict[str, Callable[[Any], Faults]] = {
     "CSINode": csi_node_faults,
     "CSIStorageCapacity": storage_capacity_faults,
     "VolumeAttachment": attachment_faults,
+    "Workload.kueue.x-k8s.io": kueue_workload_faults,
+    "Job.batch.volcano.sh": volcano_job_faults,
     "KubeSchedulerConfiguration": configuration_faults,
 }
 """Kind to its rules; a kind without an entry has no rule beyond its metadata."""
@@ -79,7 +83,7 @@ def faults(item: KubeObject | KubeSchedulerConfiguration) -> Faults:
     """Find all faults of an object."""
     if isinstance(item, KubeObject):
         yield from metadata_faults(item.metadata)
-    rules = RULES.get(item.kind)
+    rules = RULES.get(qualified_kind(item))
     if rules is not None:
         yield from rules(item)
 

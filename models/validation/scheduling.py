@@ -162,7 +162,9 @@ def _reference_faults(spec: PodGroupSpec) -> Faults:
 def pod_group_faults(item: PodGroup) -> Faults:
     """Find faults of a pod group."""
     yield from _mode_faults(item, item.spec, "spec")
-    if item.spec.parent_composite_pod_group_name and item.spec.workload_ref is None:
+    if item.spec.parent_composite_pod_group_name and not (
+        item.spec.workload_ref or item.spec.translated_from
+    ):
         yield Fault("spec.workloadRef", "required beside parentCompositePodGroupName")
     yield from _reference_faults(item.spec)
     yield from _group_faults(item.spec, "spec")
@@ -170,7 +172,7 @@ def pod_group_faults(item: PodGroup) -> Faults:
 
 def composite_pod_group_faults(item: CompositePodGroup) -> Faults:
     """Find faults of a group of groups."""
-    if item.spec.workload_ref is None:
+    if not (item.spec.workload_ref or item.spec.translated_from):
         yield Fault("spec.workloadRef", "required")
     yield from _reference_faults(item.spec)
     yield from _group_faults(item.spec, "spec", composite=True)

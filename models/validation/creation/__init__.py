@@ -11,6 +11,7 @@ listed in docs/deviations.md.
 from collections.abc import Callable
 from typing import Any
 
+from ...kubernetes.kinds import qualified_kind
 from ...kubernetes.meta import KubeObject
 from ..faults import Faults
 from .controllers import (
@@ -80,6 +81,6 @@ def creation_faults(item: KubeObject) -> Faults:
     if item.metadata.uid:
         return
     yield from new_metadata_faults(item.metadata, item.kind)
-    rules = NEW_RULES.get(item.kind)
+    rules = NEW_RULES.get(qualified_kind(item))
     if rules is not None:
         yield from rules(item)

@@ -121,6 +121,8 @@ def purchase_rows(
             model.add(total.expression() <= limits.most)
         if limits.least:
             model.add(total.expression() >= limits.least)
+    for shared in catalogue.shared:
+        model.add(sum(weight * offers[k].expression() for k, weight in shared.weights.items()) <= shared.most)
     for counts in excluded:
         differs: list[cp_model.LiteralT] = []
         for copies, n in zip(nodes, counts, strict=True):

@@ -83,6 +83,7 @@ class NodeChoice:
         cells = sorted({k for (_, k), n in pods.items() if n})
         limits = self._market.catalogue.limits
         tied = self._budget is not None or any(item.least or item.most is not None for item in limits)
+        tied |= bool(self._market.catalogue.shared)
         everywhere = range(len(self._division.cells))
         for done, some in enumerate([everywhere] if tied else [[k] for k in cells]):
             left = until.remaining
@@ -218,6 +219,8 @@ class NodeChoice:
                 model.add(total.expression() <= limits.most)
             if limits.least:
                 model.add(total.expression() >= limits.least)
+        for shared in catalogue.shared:
+            model.add(sum(shared.weights.get(k, 0) * n for (k, _), n in bought.items()) <= shared.most)
         if self._budget is not None:
             model.add(price.expression() <= self._budget)
         return price, nodes

@@ -78,6 +78,7 @@ class Limits:
         limits = self.catalogue.limits
         return (
             self.budget is not None
+            or bool(self.catalogue.shared)
             or any(offer.stock is not None for offer in self.catalogue.offers)
             or any(each.least or each.most is not None for each in limits)
         )

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....models.inputs.purchases import Catalogue
+from ....models.kubernetes.karpenter import NODE_POOL
 from ....models.kubernetes.node import ZONE
 from ....models.lifecycle.node_factory import is_control_plane
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....models.inputs.purchases import Offer
+    from ....models.inputs.purchases import Catalogue, Offer
     from ....models.kubernetes.node import Node
     from ....models.snapshot import Snapshot
 
@@ -59,7 +59,7 @@ def _is_of(node: Node, offer: Offer, group_label: str) -> bool:
     if group_label:
         return has.get(group_label) == offer.group
     if INSTANCE_TYPE in wanted:
-        capacity = {_CAPACITY_TYPE} & has.keys() & wanted.keys()
+        capacity = {_CAPACITY_TYPE, NODE_POOL} & has.keys() & wanted.keys()
         return all(has.get(key) == wanted[key] for key in (INSTANCE_TYPE, *capacity))
     keys = wanted.keys() - {_HOST}
     return bool(keys - _COMMON) and all(has.get(key) == wanted[key] for key in keys)
@@ -78,4 +78,4 @@ def what_is_left(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogue:
         )
         for each in catalogue.limits
     )
-    return Catalogue(catalogue.offers, limits)
+    return replace(catalogue, limits=limits)

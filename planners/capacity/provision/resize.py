@@ -151,6 +151,10 @@ class Resizing:
             stock = catalogue.offers[more].stock
             if counts[more] >= self._most[more] or (stock is not None and counts[more] >= stock):
                 return False
+            for shared in catalogue.shared:
+                freed = 0 if less is None else shared.weights.get(less, 0)
+                if shared.weights.get(more, 0) > shared.left(counts) + freed:
+                    return False
         for group, by in change.items():
             limits = self._limits_of[group]
             if by > 0 and limits.most is not None and self._bought(counts, group) >= limits.most:

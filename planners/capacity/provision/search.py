@@ -209,9 +209,10 @@ class _Search:
         catalogue, pods = self._market.catalogue, len(samples.problem.cluster.pods)
         limits = {item.name: item for item in catalogue.limits}
         most = []
-        for offer in catalogue.offers:
+        for k, offer in enumerate(catalogue.offers):
+            shared = (item.most // item.weights[k] for item in catalogue.shared if k in item.weights)
             group = limits[offer.group].most
-            most.append(min(pods, *(n for n in (offer.stock, group) if n is not None), pods))
+            most.append(min(pods, *(n for n in (offer.stock, group) if n is not None), *shared, pods))
         return tuple(map(max, samples.useful(tuple(most)), self._least))
 
     def _by_blueprints(self, samples: Sample, most: Counts) -> None:
@@ -334,6 +335,9 @@ def least_of(market: Market, budget: int | None) -> Counts:
             words = f"its min is {limits.least}, and {limits.least - missing} can be had"
             raise KubestowError(f"node group {limits.name}: {words}")
     found = tuple(counts)
+    for shared in catalogue.shared:
+        if shared.left(found) < 0:
+            raise KubestowError(f"the node groups' min exceeds {shared.name}; lower it or raise the limit")
     if budget is not None and catalogue.price(found) > budget:
         words = f"{money(catalogue.price(found))}, and at most {money(budget)} may be spent"
         raise KubestowError(f"the least numbers of the node groups (min) alone cost {words}")

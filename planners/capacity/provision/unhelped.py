@@ -56,6 +56,9 @@ def _limit(market: Market, counts: Counts, k: int, max_price: int | None) -> str
     most = next(item.most for item in catalogue.limits if item.name == offer.group)
     if most is not None and sum(counts[j] for j in catalogue.of_group(offer.group)) >= most:
         return "the node group is at its max"
+    for shared in catalogue.shared:
+        if shared.weights.get(k, 0) > shared.left(counts):
+            return f"exceeds {shared.name}"
     if max_price is not None and catalogue.price(counts) + offer.price > max_price:
         return "exceeds --max-price"
     return "fits the pod alone, but no plan was found that also satisfies its group and the other pods"

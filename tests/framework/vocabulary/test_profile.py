@@ -172,8 +172,8 @@ def test_weights(plugins, weight):
     "plugins, match",
     [
         pytest.param(
-            {"filter": {"enabled": [{"name": "Coscheduling"}]}},
-            "Coscheduling.*not known",
+            {"filter": {"enabled": [{"name": "Trimaran"}]}},
+            "Trimaran.*not known",
             id="an unknown plugin",
         ),
         pytest.param(

@@ -31,7 +31,9 @@ def test_every_gate_has_a_default_or_is_a_proposal():
 def test_a_release_has_no_gate_that_came_later():
     for version, release in RELEASES.items():
         known = FeatureGates().known_to(version)
-        assert all(known.enabled(name) == (name in release.gates) for name in SINCE)
+        assert all(
+            name in release.gates if known.enabled(name) else not release.gates.get(name) for name in SINCE
+        )
 
 
 def test_what_a_release_lacks_are_plugins_and_points():

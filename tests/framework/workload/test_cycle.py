@@ -318,7 +318,7 @@ def test_why_a_constrained_group_waits(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     round_ = Grouped(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
     generator = names.TOPOLOGY_PLACEMENT if configuration is None else names.TOPOLOGY_PLACEMENT_GENERATOR
-    refused = FIRST if configuration is None else f"{FIRST}, {NOT_WITH_CONSTRAINTS}"
+    refused = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
     assert round_.left_out == {"p-0": refused, "p-1": refused, "p-2": SHORT}
     assert round_.blocked_by == {
         "p-0": (names.GANG_SCHEDULING, generator),
@@ -327,7 +327,7 @@ def test_why_a_constrained_group_waits(configuration):
     }
 
 
-NOT_WITH_CONSTRAINTS = "workload aware preemption is not supported for pod groups with scheduling constraints"
+NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod"
 
 
 def test_the_rest_is_not_tried_once_it_cannot_be_enough():

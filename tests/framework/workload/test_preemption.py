@@ -3,9 +3,9 @@
 import pytest
 from support.builders import budget, group, node, pod
 from support.devices import claim, device_class, gpu, slice_on, user
-from support.grouped import CURRENT, Grouped, rack
+from support.grouped import CURRENT, Grouped
 
-from kubestow.framework.workload.preemption import CONSTRAINED, NO_PLUGIN
+from kubestow.framework.workload.preemption import NO_PLUGIN
 
 TWO = [node("a", cpu="2"), node("b", cpu="2")]
 GANG = group("g", gang=2)
@@ -237,12 +237,6 @@ HELPLESS = "pod group preemption: Preemption is not helpful for scheduling"
 @pytest.mark.parametrize(
     "objects, configuration, text",
     [
-        pytest.param(
-            [rack("r1", ("a", 2)), group("g", "rack", gang=1), member(), low("v", "a")],
-            CURRENT,
-            CONSTRAINED,
-            id="a constrained group",
-        ),
         pytest.param([TWO, GANG, PAIR, *BOTH], without_preemption(), NO_PLUGIN, id="no plugin"),
         pytest.param(
             [TWO, GANG, PAIR.never(), *BOTH],

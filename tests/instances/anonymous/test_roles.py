@@ -8,7 +8,7 @@ from kubestow.instances.anonymous.roles import _ROLES, holds_text, role_of
 from kubestow.instances.anonymous.texts import KNOWN_DRIVERS, well_known
 from kubestow.instances.anonymous.walk import fields_of
 from kubestow.models.kubernetes.config import ARGUMENTS
-from kubestow.models.kubernetes.kinds import KINDS
+from kubestow.models.kubernetes.kinds import CUSTOM_KINDS, KINDS
 
 
 def parts_of(annotation):
@@ -20,7 +20,7 @@ def parts_of(annotation):
 
 def all_models():
     found = set()
-    waiting = [*KINDS.values(), *ARGUMENTS.values()]
+    waiting = [*KINDS.values(), *CUSTOM_KINDS.values(), *ARGUMENTS.values()]
     while waiting:
         model = waiting.pop()
         if model not in found:

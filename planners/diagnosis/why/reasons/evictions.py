@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from .....framework.rules.budgets import budgets
+from .....models.kubernetes.annotations import NON_PREEMPTIBLE
 from .base import Reason, listed, on_pods, on_specs
 
 if TYPE_CHECKING:
@@ -26,6 +27,22 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     yield from _guards(subject)
     yield from _terminating(subject)
     yield from _limits(subject)
+    if any(NON_PREEMPTIBLE in pod.metadata.annotations for pod in subject.cluster.snapshot.pods):
+        text = "limit: no eviction of pods that Volcano or KAI treats as non-preemptible"
+        yield Reason(
+            kind="limit", object="non-preemptible pods", field="preemptibility", text=text, lift=_preemptible
+        )
+
+
+def _preemptible(snapshot: Snapshot) -> Snapshot:
+    pods = list(snapshot.pods)
+    for k, pod in enumerate(pods):
+        annotations = dict(pod.metadata.annotations)
+        if annotations.pop(NON_PREEMPTIBLE, None):
+            pods[k] = pod.model_copy(
+                update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})}
+            )
+    return replace(snapshot, pods=tuple(pods))
 
 
 def _limits(subject: Subject) -> Iterator[Reason]:

@@ -1,0 +1,86 @@
+"""Queued Kueue Workloads on a partly used GPU cluster."""
+
+from collections.abc import Iterator
+from random import Random
+from typing import Any
+
+from kubestow.instances.manifests import snapshot_of
+
+from .contest import HOW_TO_READ, columns, contest, present, raw
+from .registry import BenchSpec, Column, register
+
+BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
+
+
+def _object(kind: str, name: str, **spec: Any) -> dict[str, Any]:
+    version = "v1" if kind in ("Node", "Pod") else "kueue.x-k8s.io/v1beta2"
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+def _pod_spec(gpus: int) -> dict[str, Any]:
+    return {
+        "containers": [
+            {"name": "main", "image": "train", "resources": {"limits": {GPU: gpus, "cpu": 8 * gpus}}}
+        ]
+    }
+
+
+def objects(nodes: int, workloads: int, sliced: float) -> Iterator[dict[str, Any]]:
+    random = Random(1)
+    yield _object("Topology", "racks", levels=[{"nodeLabel": key} for key in (BLOCK, RACK, HOST)])
+    yield _object("ResourceFlavor", "gpu", nodeLabels={"pool": "gpu"}, topologyName="racks")
+    yield _object(
+        "ClusterQueue",
+        "all",
+        resourceGroups=[{"coveredResources": ["cpu", GPU], "flavors": [{"name": "gpu"}]}],
+    )
+    yield _object("LocalQueue", "all", clusterQueue="all")
+    for n in range(nodes):
+        name = f"node-{n:04}"
+        labels = {"pool": "gpu", BLOCK: f"b{n // 100}", RACK: f"r{n // 20 % 5}", HOST: name}
+        status = {"allocatable": {"cpu": 96, GPU: 8, "pods": 110}}
+        yield _object("Node", name) | {"metadata": {"name": name, "labels": labels}, "status": status}
+        if used := random.choice((0, 0, 2, 4, 8)):
+            yield _object("Pod", f"running-{n}", nodeName=name, **_pod_spec(used))
+    for w in range(workloads):
+        count, gpus = random.choice((4, 8, 8, 12, 16, 32)), random.choice((2, 4, 8, 8))
+        request: dict[str, Any] = {"required": RACK if count * gpus <= 64 else BLOCK}
+        if random.random() < sliced and request["required"] == BLOCK:
+            request |= {"podSetSliceRequiredTopology": RACK, "podSetSliceSize": 4}
+        pod_set = {"count": count, "template": {"spec": _pod_spec(gpus)}, "topologyRequest": request}
+        yield _object("Workload", f"job-{w}", queueName="all", podSets=[pod_set])
+
+
+def measure(nodes: int, workloads: int, sliced: float, seconds: float) -> dict[str, Any]:
+    snapshot = snapshot_of(objects(nodes, workloads, sliced))
+    return {
+        "pending": sum(not pod.spec.node_name for pod in snapshot.pods),
+        **raw(contest(snapshot, seconds)),
+    }
+
+
+KUEUE = register(
+    BenchSpec(
+        name="kueue",
+        title="Kueue Workloads",
+        about="""
+Generated nodes with 8 GPUs, in racks of 20 and blocks of 100. About a third of the GPUs are in use, and the
+queue asks for more than the rest. Small Workloads require a rack. Large ones require a block, and a share of
+those also a rack for each slice of four pods."""
+        + HOW_TO_READ,
+        cases=tuple(
+            {"nodes": 1000, "workloads": 100, "sliced": share, "seconds": 60.0} for share in (0.0, 0.5)
+        ),
+        quick=({"nodes": 8, "workloads": 2, "sliced": 0.5, "seconds": 0.5},),
+        measure=measure,
+        fold=present,
+        columns=(
+            Column("nodes", "{nodes:,}"),
+            Column("Workloads", "{workloads}"),
+            Column("sliced", "{sliced:.0%}"),
+            Column("pending pods", "{pending:,}"),
+            Column("time, s", "{seconds:g}"),
+            *columns(),
+        ),
+    )
+)

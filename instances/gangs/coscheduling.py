@@ -1,0 +1,17 @@
+"""Coscheduling PodGroups as gangs."""
+
+from ...models.kubernetes.coscheduling import GROUP_LABEL, CoschedulingPodGroup
+from .gang import Gang
+from .translation import Translation
+
+
+def translate(translation: Translation) -> None:
+    """Add a gang for each PodGroup that has pods."""
+    groups = translation.objects(CoschedulingPodGroup)
+    for key, pods in translation.naming(GROUP_LABEL).items():
+        if (group := groups.get(key)) is None:
+            translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.x-k8s.io", pods)
+            continue
+        translation.add("Coscheduling", Gang(group.name, group.spec.min_member, pods))
+        if group.spec.min_resources:
+            translation.note("not modelled: minResources of coscheduling PodGroups", pods)

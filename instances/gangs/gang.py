@@ -1,0 +1,73 @@
+"""The tree that adapters describe a gang with."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ...models.kubernetes.pod import Pod
+
+
+@dataclass
+class Gang:
+    """Either pods or child gangs, of which at least `minimum` are placed, or none.
+
+    Attributes
+    ----------
+    required, preferred : tuple of str
+        Node labels that all members must, or should, share a value of.
+    """
+
+    name: str
+    minimum: int
+    pods: list[Pod] = field(default_factory=list)
+    children: list[Gang] = field(default_factory=list)
+    required: tuple[str, ...] = ()
+    preferred: tuple[str, ...] = ()
+
+    @property
+    def members(self) -> list[Pod]:
+        """All pods in the tree."""
+        return [*self.pods, *(pod for child in self.children for pod in child.members)]
+
+    @property
+    def fewest_pods(self) -> int:
+        """The fewest pods that satisfy the gang."""
+        if not self.children:
+            return self.minimum
+        return sum(sorted(child.fewest_pods for child in self.children)[: self.minimum])
+
+    @property
+    def is_running(self) -> bool:
+        """Whether running pods already satisfy the minimum."""
+        running = sum(bool(pod.spec.node_name) for pod in self.pods)
+        return running + sum(child.is_running for child in self.children) >= self.minimum
+
+    def require_pods(self, total: int) -> None:
+        """Raise minimums, first children first, until the gang needs `total` pods or all that it has."""
+        for child in self.children:
+            if self.minimum == len(self.children):
+                child.require_pods(child.fewest_pods + total - self.fewest_pods)
+            elif self.fewest_pods < total:
+                self.minimum += 1
+        if not self.children:
+            self.minimum = max(self.minimum, min(total, len(self.pods)))
+
+    def simplified(self) -> Gang:
+        """Return an equivalent gang with fewer levels; plain groups solve faster than trees."""
+        children = [child.simplified() for child in self.children]
+        if len(children) == 1 and self.minimum <= 1:
+            [only] = children
+            return replace(
+                only,
+                name=self.name,
+                required=self.required + only.required,
+                preferred=self.preferred + only.preferred,
+            )
+        if 0 < len(children) == self.minimum and all(
+            0 < child.minimum == len(child.pods) and not (child.required or child.preferred)
+            for child in children
+        ):
+            return replace(self, minimum=len(self.members), pods=self.members, children=[])
+        return replace(self, children=children)

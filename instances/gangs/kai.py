@@ -1,0 +1,92 @@
+"""KAI PodGroups, subgroups and annotated Jobs as gangs."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Final
+
+from ...models.kubernetes import kai
+from ...models.kubernetes.custom import TopologySpec
+from ...models.kubernetes.kueue import KueueTopology
+from ...models.kubernetes.pod import Pod
+from ...models.lifecycle.owners import owner_key
+from .gang import Gang
+from .translation import Translation, grouped, marked
+
+_NON_PREEMPTIBLE_FROM: Final = 100
+
+
+def translate(translation: Translation) -> None:
+    """Add a gang for each PodGroup that has pods."""
+    # Earlier KAI releases use Kueue's Topology.
+    topologies = {name: item.spec for name, item in translation.objects(KueueTopology).items()}
+    topologies |= {name: item.spec for name, item in translation.objects(kai.KaiTopology).items()}
+    for group, pods in _groups(translation):
+        spec = group.spec
+        translation.inherit_priority(pods, spec.priority_class_name)
+        important = any(translation.current(pod).priority >= _NON_PREEMPTIBLE_FROM for pod in pods)
+        if spec.preemptibility != "preemptible" and (spec.preemptibility or important):
+            translation.protect(pods)
+        for pod in pods:
+            if pool := marked(group, kai.NODE_POOL) or marked(pod, kai.NODE_POOL):
+                translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
+        translation.add("KAI", replace(_tree(translation, spec, pods, topologies), name=group.name))
+        translation.note("not modelled: KAI's queue quota, fair sharing and minimum run times", pods)
+
+
+def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
+    groups = translation.objects(kai.KaiPodGroup)
+    for key, pods in translation.naming(kai.GROUP_NAME).items():
+        if key in groups:
+            yield groups[key], pods
+        else:
+            translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods)
+    keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
+    jobs = [
+        job for job in translation.snapshot.jobs if marked(job, *keys) or marked(job.spec.template, *keys)
+    ]
+    owned = grouped((pod for pod in translation.pods if jobs and not marked(pod, kai.GROUP_NAME)), owner_key)
+    for job in jobs:
+        topology, required, preferred = (
+            marked(job, key) or marked(job.spec.template, key)
+            for key in (kai.TOPOLOGY, kai.REQUIRED, kai.PREFERRED)
+        )
+        constraint = kai.KaiConstraint(
+            topology=topology, required_topology_level=required, preferred_topology_level=preferred
+        )
+        spec = kai.KaiGroupSpec(
+            min_member=translation.number(job, kai.MIN_MEMBER), topology_constraint=constraint
+        )
+        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned["Job", job.key]
+
+
+def _tree(
+    translation: Translation, spec: kai.KaiGroupSpec, pods: list[Pod], topologies: Mapping[str, TopologySpec]
+) -> Gang:
+    members = grouped(pods, lambda pod: marked(pod, kai.SUBGROUP) if spec.sub_groups else "")
+
+    def keys(topology: str, level: str) -> tuple[str, ...]:
+        found = topologies[topology].down_to(level) if topology in topologies else ()
+        if level and not found:
+            translation.note(
+                f"no KAI Topology in the input has the level {level}; using it as a node label", pods
+            )
+            return (level,)
+        return found
+
+    def build(name: str, node: kai.KaiGroup) -> Gang:
+        children = [build(child.name, child) for child in spec.sub_groups if child.parent == name]
+        if not children:
+            gang = Gang(name, 1 if node.min_member is None else node.min_member, members.pop(name, []))
+        elif node.min_sub_group in (None, len(children)):
+            gang = translation.all_of(name, children)
+        else:
+            gang = Gang(name, node.min_sub_group or 0, children=children)
+        levels = node.topology_constraint
+        gang.required = keys(levels.topology, levels.required_topology_level)
+        gang.preferred = keys(levels.topology, levels.preferred_topology_level)
+        return gang
+
+    root = build("", spec)
+    for strays in members.values():
+        translation.hold(f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", strays)
+    return root

@@ -1,0 +1,113 @@
+"""Kueue Workloads as gangs: a group per pod set, with a child per slice."""
+
+from collections.abc import Sequence
+from functools import partial
+from itertools import islice
+
+from ...models.kubernetes import kueue
+from ...models.kubernetes.pod import Pod
+from .gang import Gang
+from .kueue_flavors import HOSTNAME, Flavors
+from .kueue_workloads import Members, pods_wanted, request_of, workloads_with_pods
+from .translation import Translation, grouped, marked
+
+
+def translate(translation: Translation) -> None:
+    """Add a gang for each active Workload."""
+    adapter = _Adapter(translation)
+    for workload, members in workloads_with_pods(translation):
+        gang = adapter.gang(workload, members)
+        translation.add("Kueue", gang, whole=True)
+        pods, priority = gang.members, workload.spec.priority
+        translation.note(
+            "not modelled: Kueue's quota, fair sharing, queue order, admission checks and preemption policy",
+            pods,
+        )
+        if marked(workload, kueue.PRIORITY_CLASS) or (
+            priority and any(pod.priority != priority for pod in pods)
+        ):
+            translation.note("not modelled: Kueue Workload priorities; the pods' priorities apply", pods)
+
+
+class _Adapter:
+    def __init__(self, translation: Translation) -> None:
+        self._translation = translation
+        self._flavors = Flavors(translation)
+        nodes = translation.snapshot.nodes
+        self._labels = {node.metadata.labels.get(HOSTNAME, node.name): node.metadata.labels for node in nodes}
+        self._labels |= {node.name: node.metadata.labels for node in nodes}
+
+    def gang(self, workload: kueue.KueueWorkload, members: Members) -> Gang:
+        children: list[Gang] = []
+        parents: dict[str, Gang] = {}
+        started = workload.status.admission or any(
+            pod.spec.node_name for pods in members.values() for pod in pods
+        )
+        for pod_set in workload.spec.pod_sets:
+            pods, wanted = members[pod_set.name], pods_wanted(workload, pod_set)
+            minimum = min(pod_set.min_count or wanted, wanted, len(pods) if started else wanted)
+            if not (pods or minimum):
+                continue
+            request = pod_set.topology_request or request_of(self._translation, workload, pod_set.template)
+            gang = Gang(pod_set.name, max(minimum, 1), pods)
+            if pods:
+                self._constrain(gang, workload, pod_set, request)
+            if name := request.pod_set_group_name:
+                parent = parents.setdefault(name, Gang(name, 0))
+                parent.minimum += 1
+                parent.children.append(gang)
+                parent.required, gang.required = parent.required + gang.required, ()
+                parent.preferred, gang.preferred = parent.preferred + gang.preferred, ()
+            else:
+                children.append(gang)
+        return self._translation.all_of(workload.name, [*parents.values(), *children])
+
+    def _constrain(
+        self, gang: Gang, workload: kueue.KueueWorkload, pod_set: kueue.PodSet, request: kueue.TopologyRequest
+    ) -> None:
+        pods = gang.pods
+        choices = self._flavors.choices(workload, gang.name, request.levels, pods)
+        flavors = [flavor for choice in choices for flavor in choice]
+        assigned: set[str] = set()
+        if request.levels or any(flavor.topology_name for flavor in flavors):
+            demanded = (pod_set.template.spec.node_selector, *(flavor.node_labels for flavor in flavors))
+            assigned = self._flavors.assigned_labels().union(request.levels).difference(*demanded)
+        for pod in map(self._translation.current, pods):
+            if pod.spec.node_name:  # the domain is Kueue's choice, and a replacement gets a new one
+                selector = {
+                    key: value for key, value in pod.spec.node_selector.items() if key not in assigned
+                }
+                self._translation.edit(pod, node_selector=selector)
+            else:
+                gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
+                self._translation.edit(pod, scheduling_gates=gates)
+        keys = partial(self._flavors.keys, choices, pods)
+        same_flavor = tuple(key for choice in choices for key in self._flavors.restrict(choice, pods))
+        gang.required, gang.preferred = same_flavor + keys(request.required), keys(request.preferred)
+        self._slice(gang, [(layer.size, keys(layer.topology)) for layer in request.layers if layer.size > 1])
+
+    def _slice(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:
+        """Split a gang into slices. Pods that already have a domain share slices with their neighbours."""
+        if not layers or len(gang.pods) < gang.minimum:
+            return
+        size, keys = layers[0]
+
+        def domain(pod: Pod) -> tuple[str, ...]:
+            selector = pod.spec.node_selector
+            labels = self._labels.get(pod.spec.node_name or selector.get(HOSTNAME, ""), selector)
+            return tuple(labels[key] for key in keys) if labels.keys() >= set(keys) else ()
+
+        domains = grouped(gang.pods, domain)
+        free = iter(domains.pop((), []))
+        slices = [pods[k : k + size] for pods in domains.values() for k in range(0, len(pods), size)]
+        for pods in slices:
+            pods.extend(islice(free, size - len(pods)))
+        while rest := list(islice(free, size)):
+            slices.append(rest)
+        gang.minimum = len(slices) - (len(gang.pods) - gang.minimum) // size
+        gang.pods, gang.children = (
+            [],
+            [Gang(str(k), len(pods), pods, required=keys) for k, pods in enumerate(slices)],
+        )
+        for child in gang.children:
+            self._slice(child, layers[1:])

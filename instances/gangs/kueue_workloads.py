@@ -1,0 +1,198 @@
+"""Find Kueue's Workloads with their pods, and derive the Workloads that Jobs and plain pods lack."""
+
+from collections.abc import Iterator, Mapping
+
+import orjson
+from pydantic import ValidationError
+
+from ...models.kubernetes import kueue
+from ...models.kubernetes.controllers import Job
+from ...models.kubernetes.kueue import KueueWorkload, KueueWorkloadSpec, PodSet, TopologyRequest
+from ...models.kubernetes.label_selectors import int64
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod, PodTemplateSpec
+from ...models.kubernetes.requests import pod_requests
+from ...models.lifecycle.jobs import job_labels
+from ...models.lifecycle.owners import owner_key
+from ...models.validation.reading import first_fault
+from .translation import Demand, Translation, grouped, marked
+
+Members = Mapping[str, list[Pod]]
+"""Pods by the name of their pod set."""
+_MARKS = (kueue.QUEUE, kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kueue.SLICE_LAYERS)
+
+
+def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkload, Members]]:
+    """Yield each active Workload with its pods, creating those of queued jobs."""
+    index = _Index(translation)
+    if not index.workloads:
+        yield from _of_plain_pods(translation, translation.pods)
+        return
+    active = {key: item for key, item in index.workloads.items() if _is_active(item)}
+    pods = grouped(translation.pods, index.workload_of)
+    translation.create(
+        demand for key, item in active.items() for demand in index.demands(key, item, pods[key])
+    )
+    pods = grouped(translation.pods, index.workload_of)
+    for key, item in active.items():
+        members = _by_set(item, pods[key])
+        translation.note(
+            "not modelled: the gang of pods that match no pod set of their Kueue Workload", members[""]
+        )
+        yield item, members
+    yield from _of_plain_pods(translation, pods[""])
+
+
+def pods_wanted(workload: KueueWorkload, pod_set: PodSet) -> int:
+    """Return how many pods a pod set still runs at once."""
+    status = workload.status
+    admitted = status.admission.pod_set_assignments if status.admission else ()
+    total = next((item.count for item in admitted if item.name == pod_set.name and item.count), pod_set.count)
+    finished = sum(item.count or 0 for item in status.reclaimable_pods if item.name == pod_set.name)
+    return max(min(total, pod_set.count - finished), 0)
+
+
+def request_of(
+    translation: Translation, source: KubeObject, template: PodTemplateSpec | Pod
+) -> TopologyRequest:
+    """Read the topology annotations of a pod or template."""
+    get = template.metadata.annotations.get
+    size = get(kueue.SLICE_SIZE)
+    try:
+        return TopologyRequest.model_validate(
+            {
+                "required": get(kueue.REQUIRED),
+                "preferred": get(kueue.PREFERRED),
+                "podSetGroupName": get(kueue.SET_GROUP),
+                "podSetSliceRequiredTopology": get(kueue.SLICE_LEVEL),
+                "podSetSliceSize": size if int64(size or "") is None else int64(size or ""),
+                "podsetSliceRequiredTopologyConstraints": orjson.loads(get(kueue.SLICE_LAYERS, "[]")),
+            }
+        )
+    except orjson.JSONDecodeError:
+        raise translation.error(source, f"annotations[{kueue.SLICE_LAYERS}]", "must be a JSON list") from None
+    except ValidationError as invalid:
+        field, message = first_fault(invalid)
+        key = kueue.SLICE_LAYERS if "Constraints" in field else kueue.SLICE_SIZE
+        raise translation.error(source, f"annotations[{key}]", message) from None
+
+
+def _is_finished(item: KueueWorkload | Job) -> bool:
+    return any(
+        c.type in ("Finished", "Complete", "Failed") and c.status == "True" for c in item.status.conditions
+    )
+
+
+def _is_active(item: KueueWorkload) -> bool:
+    return item.spec.active and not (
+        _is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp
+    )
+
+
+class _Index:
+    """Workloads by key, and which of them a pod belongs to."""
+
+    def __init__(self, translation: Translation) -> None:
+        self._translation = translation
+        self.workloads = translation.objects(KueueWorkload)
+        self._owned = {
+            (owner.kind, f"{item.namespace}/{owner.name}"): item.key
+            for item in sorted(self.workloads.values(), key=_is_active)
+            for owner in item.metadata.owner_references
+        }
+        self._jobs: dict[str, Job] = {}
+        for job in translation.snapshot.jobs:
+            key = self.workload_of(job)
+            if (
+                not key
+                and (marked(job, kueue.QUEUE) or marked(job.spec.template, *_MARKS))
+                and not _is_finished(job)
+            ):
+                key = f"Job {job.key}"
+                self.workloads[key] = self._of_job(job)
+            if key:
+                self._owned["Job", job.key] = key
+                if owner_key(job) not in self._owned:
+                    self._jobs[key] = job
+
+    def workload_of(self, item: Pod | Job) -> str:
+        named = f"{item.namespace}/{marked(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)}"
+        if named in self.workloads:
+            return named
+        return self._owned.get((item.kind, item.key)) or self._owned.get(owner_key(item), "")
+
+    def _of_job(self, job: Job) -> KueueWorkload:
+        count = 1 if job.spec.parallelism is None else job.spec.parallelism
+        if job.spec.completions is not None:
+            count = max(min(count, job.spec.completions - job.status.succeeded), 0)
+        pod_set = PodSet(
+            template=job.spec.template,
+            count=count,
+            min_count=min(self._translation.number(job, kueue.MIN_PARALLELISM) or count, count),
+            topology_request=request_of(self._translation, job, job.spec.template),
+        )
+        spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=marked(job, kueue.QUEUE))
+        return KueueWorkload(metadata=job.metadata, spec=spec)
+
+    def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[Demand]:
+        job, stored = self._jobs.get(key), key == workload.key
+        if (workload.status.admission and pods) or (job and not stored and not job.spec.suspend):
+            return  # the job's controller has started
+        if any(owner.kind == "Pod" for owner in workload.metadata.owner_references) and pods:
+            return
+        members, owner = _by_set(workload, pods), job or workload
+        for item in workload.spec.pod_sets:
+            prefix = owner.name if len(workload.spec.pod_sets) == 1 else f"{owner.name}-{item.name}"
+            labels = {kueue.POD_SET: item.name} | (job_labels(job) if job else {})
+            missing = pods_wanted(workload, item) - len(members[item.name])
+            yield Demand(
+                owner,
+                prefix,
+                item.template,
+                missing,
+                labels,
+                {kueue.WORKLOAD: workload.name} if stored else {},
+            )
+
+
+def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
+    names = [item.name for item in workload.spec.pod_sets]
+
+    def pod_set(pod: Pod) -> str:
+        found = (marked(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
+        return names[0] if len(names) == 1 else next((name for name in found if name in names), "")
+
+    return grouped(pods, pod_set)
+
+
+def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[KueueWorkload, Members]]:
+    """Derive Workloads from the labels and annotations of pods."""
+
+    def gang_of(pod: Pod) -> tuple[str, str]:
+        owner = pod.metadata.controller
+        job = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
+        return pod.namespace, marked(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or job
+
+    def role_of(pod: Pod) -> tuple[object, ...]:
+        role = marked(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH) or frozenset(pod_requests(pod).items())
+        return role, request_of(translation, pod, pod)
+
+    marks = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
+    managed = (
+        p
+        for p in pods
+        if not (marks.isdisjoint(p.metadata.labels) and marks.isdisjoint(p.metadata.annotations))
+    )
+    for (_, name), members in grouped(managed, gang_of).items():
+        first = members[0]
+        started = any(pod.spec.node_name for pod in members)
+        if len(members) < (translation.number(first, kueue.GROUP_TOTAL) or 0) and not started:
+            translation.hold(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
+            continue
+        roles = {str(k): role for k, role in enumerate(grouped(members, role_of).values())}
+        sets = (
+            PodSet(name=k, count=len(role), template=PodTemplateSpec(metadata=role[0].metadata))
+            for k, role in roles.items()
+        )
+        spec = KueueWorkloadSpec(pod_sets=tuple(sets), queue_name=marked(first, kueue.QUEUE))
+        yield KueueWorkload(metadata=first.metadata.model_copy(update={"name": name}), spec=spec), roles

@@ -1,0 +1,95 @@
+"""A translated gang as the template of `fit`."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...models.errors import InputError
+from ...models.inputs.template import Template
+from ...models.kubernetes.controllers import Job
+from ...models.kubernetes.custom import CustomResource
+from ...models.kubernetes.kueue import GROUP_TOTAL, KueueWorkload
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.volcano import VolcanoJob
+from ...models.lifecycle.owners import renamed_pod
+from ...models.lifecycle.pod_factory import PodFactory
+from ...models.snapshot import Snapshot
+from ...models.validation import title
+from ..crowds import MOST_PODS
+from .translate import translated
+from .translation import Translation, grouped
+
+
+def new_gang_template(
+    snapshot: Snapshot, sources: Sequence[KubeObject], pods: Sequence[Pod], custom: Sequence[CustomResource]
+) -> Template | None:
+    """Translate a job that is not in the cluster yet, given one pod per source; None if nothing applies."""
+    if len(pods) == 1 and (total := Translation(snapshot).number(pods[0], GROUP_TOTAL)):
+        pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
+    settings = (
+        item for item in snapshot.custom_resources if not isinstance(item, KueueWorkload | VolcanoJob)
+    )
+    queued = (
+        job.model_copy(update={"spec": job.spec.model_copy(update={"suspend": True})})
+        for job in sources
+        if isinstance(job, Job)
+    )
+    alone = translated(
+        replace(
+            snapshot,
+            pods=tuple(pods),
+            jobs=tuple(queued),
+            custom_resources=(*settings, *custom),
+            pod_groups=(),
+            composite_pod_groups=(),
+            resource_quotas=(),
+            resource_claim_templates=(),  # each copy gets its own claims later
+            notes=(),
+        )
+    )
+    if not alone.pods or not (alone.notes or alone.pod_groups):
+        return None
+    roots = sum(not item.spec.parent_composite_pod_group_name for item in alone.pod_groups) + sum(
+        not item.spec.parent_composite_pod_group_name for item in alone.composite_pod_groups
+    )
+    if roots > 1:
+        raise InputError(snapshot.name, "", "", f"has {roots} gangs; exactly one is needed as the template")
+    member = next(filter(_group_name, alone.pods), alone.pods[0])
+    template = gang_template(alone, member) or Template(member)
+    owner = sources[0] if len(sources) == 1 else None
+    return replace(template, owner=owner, configuration=alone.configuration, notes=alone.notes)
+
+
+def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
+    """Return the minimum of a pod's translated gang as a template; None if it is in no such gang."""
+    every: list[PodGroup | CompositePodGroup] = [*snapshot.pod_groups, *snapshot.composite_pod_groups]
+    groups = {
+        item.name: item for item in every if item.spec.translated_from and item.namespace == member.namespace
+    }
+    if (root := groups.get(_group_name(member))) is None:
+        return None
+    while parent := root.spec.parent_composite_pod_group_name:
+        root = groups[parent]
+    members = grouped((pod for pod in snapshot.pods if pod.namespace == member.namespace), _group_name)
+    factory, tree, pods = PodFactory(snapshot), [root], []
+    for group in tree:
+        gang = group.spec.scheduling_policy.gang
+        needed = (gang.min_count or gang.min_group_count or 1) if gang else 1
+        if isinstance(group, CompositePodGroup):
+            tree += [
+                item for item in groups.values() if item.spec.parent_composite_pod_group_name == group.name
+            ][:needed]
+        elif own := members[group.name]:
+            pods += [own[k % len(own)] for k in range(min(needed, MOST_PODS))]
+        else:
+            raise InputError(snapshot.name, title(group), "", "has no pod to copy; add one for each subgroup")
+    pods = [factory.replacement(pod) if pod.spec.node_name else pod for pod in pods]
+    template = Template(pods[0], owner=factory.owners.of(pods[0]))
+    if isinstance(root, PodGroup) and all(pod.spec == pods[0].spec for pod in pods):
+        return replace(template, group=root)
+    return replace(template, tree=tuple(tree), members=tuple(pods))
+
+
+def _group_name(pod: Pod) -> str:
+    return (pod.spec.scheduling_group.pod_group_name if pod.spec.scheduling_group else None) or ""

@@ -1,0 +1,44 @@
+"""Run every adapter on a snapshot."""
+
+from dataclasses import replace
+from typing import Final
+
+from ...models.lifecycle.owners import with_spec
+from ...models.snapshot import Snapshot
+from ..profiles import with_default_profiles
+from . import coscheduling, jobs, kai, kueue, volcano
+from .translation import Translation
+
+# A pod is in one group only, and the first adapter wins: schedulers come before admission.
+_ADAPTERS: Final = (volcano.translate, kai.translate, coscheduling.translate, jobs.translate, kueue.translate)
+
+
+def translated(snapshot: Snapshot) -> Snapshot:
+    """Return a snapshot in which other systems' gangs are pod groups and queued jobs have pending pods."""
+    if any(group.spec.translated_from for group in snapshot.pod_groups):
+        return snapshot  # written by kubestow after translation
+    translation = Translation(snapshot)
+    for adapter in _ADAPTERS:
+        adapter(translation)
+    return with_default_profiles(translation.result(), translation.schedulers)
+
+
+def retranslated(snapshot: Snapshot) -> Snapshot:
+    """Translate a snapshot again after its workloads changed."""
+    old = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
+    pods = (
+        with_spec(pod, scheduling_group=None)
+        if (group := pod.spec.scheduling_group) and f"{pod.namespace}/{group.pod_group_name}" in old
+        else pod
+        for pod in snapshot.pods
+    )
+    return translated(
+        replace(
+            snapshot,
+            pods=tuple(pods),
+            pod_groups=tuple(g for g in snapshot.pod_groups if not g.spec.translated_from),
+            composite_pod_groups=tuple(
+                g for g in snapshot.composite_pod_groups if not g.spec.translated_from
+            ),
+        )
+    )

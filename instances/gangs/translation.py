@@ -1,0 +1,245 @@
+"""The state that adapters share: they create and edit pods, add gangs, and report what is not modelled."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import replace
+from itertools import count
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+
+from ...models.errors import InputError
+from ...models.kubernetes.annotations import NON_PREEMPTIBLE
+from ...models.kubernetes.label_selectors import int64
+from ...models.kubernetes.meta import KubeObject, ObjectMeta
+from ...models.kubernetes.pod import Pod, PodSchedulingGate, PodSchedulingGroup, PodTemplateSpec
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.lifecycle.owners import stable_uid, with_spec
+from ...models.lifecycle.pod_factory import from_template, with_new_pods
+from ...models.validation import title
+from ..crowds import MOST_PODS
+from ..unmodelled import affecting
+from .gang import Gang
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+
+    from ...models.snapshot import Snapshot
+
+_Object = TypeVar("_Object", bound=KubeObject)
+_Key = TypeVar("_Key", bound="Hashable")
+_HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
+
+
+def marked(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
+    """Return the value of the first of these annotations or labels that an object has."""
+    for key in keys:
+        if value := item.metadata.annotations.get(key) or item.metadata.labels.get(key):
+            return value
+    return ""
+
+
+def grouped(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key, list[Pod]]:
+    """Group pods by a key, in input order."""
+    groups: defaultdict[_Key, list[Pod]] = defaultdict(list)
+    for pod in pods:
+        groups[key(pod)].append(pod)
+    return groups
+
+
+class Demand(NamedTuple):
+    """Pods that a queued job does not have yet."""
+
+    owner: KubeObject
+    prefix: str
+    template: PodTemplateSpec
+    replicas: int
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+
+
+class Translation:
+    """A snapshot under translation.
+
+    Attributes
+    ----------
+    schedulers : set of str
+        The scheduler names of translated pods.
+    """
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self.snapshot = snapshot
+        self.schedulers: set[str] = set()
+        self._edited: dict[str, Pod] = {}
+        self._groups: list[PodGroup | CompositePodGroup] = []
+        self._taken = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
+        self._notes: dict[str, set[str]] = defaultdict(set)
+
+    def objects(self, model: type[_Object]) -> dict[str, _Object]:
+        """Return the custom resources of a kind by key."""
+        return {item.key: item for item in self.snapshot.custom_resources if isinstance(item, model)}
+
+    @property
+    def pods(self) -> list[Pod]:
+        """The pods that are neither finished nor being deleted."""
+        return [pod for pod in self.snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
+
+    def naming(self, *keys: str) -> defaultdict[str, list[Pod]]:
+        """Return pods by the key of the object that one of these annotations or labels names."""
+        members = (pod for pod in self.pods if marked(pod, *keys))
+        return grouped(members, lambda pod: f"{pod.namespace}/{marked(pod, *keys)}")
+
+    def number(self, item: KubeObject, key: str) -> int | None:
+        """Read an annotation that holds a count."""
+        text = marked(item, key)
+        value = int64(text)
+        if text and (value is None or not 0 <= value <= MOST_PODS):
+            raise self.error(
+                item,
+                f"metadata.annotations[{key}]",
+                f"must be an integer from 0 to {MOST_PODS}, not {text!r}",
+            )
+        return value
+
+    def error(self, item: KubeObject, field: str, message: str) -> InputError:
+        """Return an error about an object."""
+        return InputError(self.snapshot.name, title(item), field, message)
+
+    def note(self, text: str, pods: Iterable[Pod]) -> None:
+        """Report something that affects these pods, if there are any."""
+        self._notes[text].update(pod.key for pod in pods)
+
+    def create(self, demands: Iterable[Demand]) -> None:
+        """Create pending pods, with admission and claims."""
+        wanted, total = [], 0
+        for demand in (item for item in demands if item.replicas > 0):
+            wanted.append(demand)
+            if (total := total + demand.replicas) > MOST_PODS:
+                raise self.error(
+                    demand.owner, "spec", f"brings the queued pods to {total}; the limit is {MOST_PODS}"
+                )
+        if not wanted:
+            return
+        taken, pods = {pod.key for pod in self.snapshot.pods}, []
+        numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(count)
+        for owner, prefix, template, replicas, labels, marks in wanted:
+            for _ in range(replicas):
+                name = _free(
+                    taken, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
+                )
+                pods.append(from_template(owner, template, name, labels, marks))
+        snapshot, rejections = with_new_pods(self.snapshot, pods)
+        self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
+
+    def current(self, pod: Pod) -> Pod:
+        """Return a pod with the edits so far."""
+        return self._edited.get(pod.key, pod)
+
+    def edit(self, pod: Pod, **spec: object) -> None:
+        """Replace fields of a pod's spec."""
+        self._edited[pod.key] = with_spec(self.current(pod), **spec)
+
+    def protect(self, pods: Iterable[Pod]) -> None:
+        """Keep pods from being evicted or moved."""
+        for pod in map(self.current, pods):
+            meta = pod.metadata.model_copy(
+                update={"annotations": pod.metadata.annotations | {NON_PREEMPTIBLE: "true"}}
+            )
+            self._edited[pod.key] = pod.model_copy(update={"metadata": meta})
+
+    def inherit_priority(self, pods: Iterable[Pod], class_name: str) -> None:
+        """Give a group's priority to the members that have no PriorityClass."""
+        for found in (item for item in self.snapshot.priority_classes if item.name == class_name):
+            for pod in pods:
+                if not (pod.spec.priority_class_name or pod.priority):
+                    self.edit(pod, priority=found.value)
+
+    def hold(self, reason: str, pods: Iterable[Pod]) -> None:
+        """Keep pending pods unscheduled, and report why."""
+        for pod in map(self.current, pods):
+            if not pod.spec.node_name:
+                self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, _HELD))))
+                self.note(f"left pending: {reason}", [pod])
+
+    def all_of(self, name: str, children: Sequence[Gang]) -> Gang:
+        """Return a gang that needs every child with a minimum; the others wait until those run."""
+        needed = [child for child in children if child.minimum]
+        optional = [child for child in children if not child.minimum and child.members]
+        core = Gang(name, len(needed), children=needed)
+        if not optional:
+            return core
+        if not core.is_running:  # a parent counts children, so an optional one could replace a required one
+            reason = "optional subgroups are only placed once the required ones run"
+            self.hold(reason, (pod for child in optional for pod in child.members))
+            return core
+        return Gang(name, 0, children=[*needed, *optional])
+
+    def add(self, system: str, gang: Gang, *, whole: bool = False) -> None:
+        """Add the pod groups of a gang; `whole` means that it is only evicted as one."""
+        gang = gang.simplified()
+        members = list(map(self.current, gang.members))
+        self.schedulers.update(pod.spec.scheduler_name for pod in members)
+        whole = whole and len(members) > 1
+        if not members or not (gang.minimum > 1 or gang.children or gang.required or gang.preferred or whole):
+            return
+        if any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in members):
+            self.note(f"not modelled: the {system} gang of pods that are already in another group", members)
+            return
+        priorities = {pod.priority for pod in members}
+        common = {
+            "translatedFrom": system,
+            "disruptionMode": "all" if whole else "single",
+            "priority": min(priorities) if len(priorities) == 1 else None,
+        }
+        self._emit(gang, members[0].metadata, common, None)
+
+    def _emit(self, gang: Gang, like: ObjectMeta, common: Mapping[str, Any], parent: str | None) -> None:
+        base = f"{parent}-{gang.name}" if parent else gang.name
+        name = _free(self._taken, like.namespace, (f"{base}-{k}" if k else base for k in count()))
+        topology = [{"key": key} for key in dict.fromkeys(gang.required)]
+        preferred = tuple(key for key in dict.fromkeys(gang.preferred) if key not in gang.required)
+        if not gang.children:
+            topology += [{"key": key, "mode": "Preferred"} for key in preferred]
+        elif preferred:
+            self.note(
+                "approximated: a preferred level applies to each subgroup, not across them", gang.members
+            )
+        model = CompositePodGroup if gang.children else PodGroup
+        quorum = {"minGroupCount" if gang.children else "minCount": gang.minimum}
+        spec = {
+            **common,
+            "schedulingPolicy": {"gang": quorum} if gang.minimum else {"basic": {}},
+            "schedulingConstraints": {"topology": topology},
+            "parentCompositePodGroupName": parent,
+        }
+        uid = stable_uid(model.__name__, like.namespace, name)
+        meta = ObjectMeta(
+            name=name, namespace=like.namespace, uid=uid, creation_timestamp=like.creation_timestamp
+        )
+        self._groups.append(model.model_validate({"metadata": meta, "spec": spec}))
+        reference = PodSchedulingGroup(pod_group_name=name)
+        for pod in gang.pods:
+            self.edit(pod, scheduling_group=reference)
+        for child in gang.children:
+            self._emit(replace(child, preferred=preferred + child.preferred), like, common, name)
+
+    def result(self) -> Snapshot:
+        """Return the translated snapshot."""
+        snapshot = self.snapshot
+        notes = (affecting(text, len(pods)) for text, pods in self._notes.items() if pods)
+        return replace(
+            snapshot,
+            pods=tuple(map(self.current, snapshot.pods)) if self._edited else snapshot.pods,
+            pod_groups=(*snapshot.pod_groups, *(g for g in self._groups if isinstance(g, PodGroup))),
+            composite_pod_groups=(
+                *snapshot.composite_pod_groups,
+                *(g for g in self._groups if isinstance(g, CompositePodGroup)),
+            ),
+            notes=tuple(dict.fromkeys((*snapshot.notes, *notes))),
+        )
+
+
+def _free(taken: set[str], namespace: str, names: Iterable[str]) -> str:
+    """Take the first unused name."""
+    name = next(name for name in names if f"{namespace}/{name}" not in taken)
+    taken.add(f"{namespace}/{name}")
+    return name

@@ -1,0 +1,186 @@
+"""Volcano PodGroups and Jobs as gangs."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from ...models.kubernetes import volcano
+from ...models.kubernetes.label_selectors import LabelSelector
+from ...models.kubernetes.pod import Pod
+from ...models.lifecycle.owners import Owners, owner_key
+from .gang import Gang
+from .hypernodes import tier_label, with_tier_labels
+from .translation import Demand, Translation, grouped, marked
+
+
+def translate(translation: Translation) -> None:
+    """Add a gang for each PodGroup that has pods, and for each pending Job."""
+    translation.snapshot = with_tier_labels(translation.snapshot)
+    specs = _specs(translation)
+    members = translation.naming(*volcano.GROUP_NAMES)
+    _add_annotated(translation, specs, members)
+    succeeded = Counter(
+        f"{pod.namespace}/{marked(pod, *volcano.GROUP_NAMES)}"
+        for pod in translation.snapshot.pods
+        if pod.status.phase == "Succeeded"
+    )
+    tiers = [item.spec for item in translation.objects(volcano.HyperNode).values()]
+    for key, pods in members.items():
+        if (spec := specs.get(key)) is None:
+            translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.volcano.sh", pods)
+            continue
+        translation.inherit_priority(pods, spec.priority_class_name)
+        translation.protect(pod for pod in pods if marked(pod, volcano.PREEMPTABLE) == "false")
+        gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
+        if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
+            gang = _divided(translation, gang, spec, tiers)
+        translation.add("Volcano", _within(translation, gang, spec.network_topology, tiers))
+        translation.note("not modelled: Volcano's queues, quota, fair sharing and minResources", pods)
+
+
+def _specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
+    """Return PodGroups by key, after creating the groups and pods that pending Jobs lack."""
+    groups = translation.objects(volcano.VolcanoPodGroup)
+    specs = {key: group.spec for key, group in groups.items()}
+    if jobs := translation.objects(volcano.VolcanoJob):
+        names = {owner_key(group): group.name for group in groups.values()}
+        started = {owner_key(pod): marked(pod, *volcano.GROUP_NAMES) for pod in translation.snapshot.pods}
+        queued = []
+        for key, job in jobs.items():
+            name = started.get(("Job", key)) or names.get(("Job", key), job.name)
+            specs.setdefault(f"{job.namespace}/{name}", _group_of(job.spec))
+            if not started.get(("Job", key)) and job.status.state.phase in ("", "Pending"):
+                queued.append(_demands(job, name))
+        translation.create(demand for demands in queued for demand in demands)
+    return specs
+
+
+def _add_annotated(
+    translation: Translation, specs: dict[str, volcano.VolcanoGroupSpec], members: dict[str, list[Pod]]
+) -> None:
+    """Add the groups that Volcano would create for workloads with a minimum size annotation."""
+    snapshot = translation.snapshot
+    if not any(
+        marked(item, volcano.MIN_MEMBER)
+        for item in (*snapshot.jobs, *snapshot.deployments, *snapshot.stateful_sets)
+    ):
+        return
+    owners = Owners(snapshot)
+    for pod in translation.pods:
+        owner = None if marked(pod, *volcano.GROUP_NAMES) else owners.of(pod)
+        if owner and (minimum := translation.number(owners.of(owner) or owner, volcano.MIN_MEMBER)):
+            specs.setdefault(owner.key, volcano.VolcanoGroupSpec(min_member=minimum))
+            members.setdefault(owner.key, []).append(pod)
+
+
+def _tasks(job: volcano.VolcanoJobSpec) -> dict[str, volcano.VolcanoTask]:
+    return {task.name or f"default{index}": task for index, task in enumerate(job.tasks)}
+
+
+def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
+    minimums, policies = {}, []
+    for name, task in _tasks(job).items():
+        default = task.replicas
+        if policy := task.partition_policy:
+            default = policy.min_partitions * policy.partition_size or default
+            policies.append(
+                volcano.SubGroupPolicy(
+                    name=name,
+                    label_selector=LabelSelector(match_labels={volcano.TASK: name}),
+                    match_label_keys=(volcano.PARTITION,),
+                    sub_group_size=policy.partition_size,
+                    min_sub_groups=policy.min_partitions,
+                    network_topology=policy.network_topology,
+                )
+            )
+        minimums[name] = default if task.min_available is None else task.min_available
+    return volcano.VolcanoGroupSpec.model_construct(  # oversized sums are refused when pods are created
+        min_member=job.min_available or sum(minimums.values()),
+        min_task_member=minimums,
+        sub_group_policy=tuple(policies),
+        network_topology=job.network_topology,
+        priority_class_name=job.priority_class_name,
+    )
+
+
+def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[Demand]:
+    for name, task in _tasks(job.spec).items():
+        spec = task.template.spec.model_copy(update={"scheduler_name": job.spec.scheduler_name or "volcano"})
+        template = task.template.model_copy(update={"spec": spec})
+        size = task.partition_policy.partition_size if task.partition_policy else task.replicas or 1
+        for first in range(0, task.replicas, size):
+            labels = {
+                volcano.TASK: name,
+                volcano.PARTITION: str(first // size),
+                "volcano.sh/job-name": job.name,
+            }
+            replicas = min(size, task.replicas - first)
+            yield Demand(
+                job, f"{job.name}-{name}", template, replicas, labels, {volcano.GROUP_NAMES[0]: group}
+            )
+
+
+def _subgroup(policy: volcano.SubGroupPolicy, pod: Pod) -> tuple[str, ...] | None:
+    labels, selector = pod.metadata.labels, policy.label_selector
+    values = tuple(labels.get(key, "") for key in policy.match_label_keys)
+    return values if all(values) and (selector.matches(labels) if selector else values) else None
+
+
+def _divided(
+    translation: Translation,
+    gang: Gang,
+    spec: volcano.VolcanoGroupSpec,
+    tiers: Sequence[volcano.HyperNodeSpec],
+) -> Gang:
+    """Split a gang by subgroup policies, and its remaining pods by task."""
+    rest, children = gang.pods, []
+    for policy in spec.sub_group_policy:
+        parts = grouped(rest, partial(_subgroup, policy))
+        rest = parts.pop(None, [])
+        subgroups = [
+            _within(translation, Gang(str(k), policy.sub_group_size, pods), policy.network_topology, tiers)
+            for k, pods in enumerate(parts.values())
+        ]
+        children.append(Gang(policy.name or "subgroups", policy.min_sub_groups, children=subgroups))
+    # Volcano ignores task minimums that add up to more than minMember.
+    minimums = spec.min_task_member if sum(spec.min_task_member.values()) <= gang.minimum else {}
+    split = {marked(pod, volcano.TASK) for child in children for pod in child.members}
+    tasks = grouped(rest, lambda pod: marked(pod, volcano.TASK))
+    children += [
+        Gang(name, n, tasks.pop(name, [])) for name, n in minimums.items() if n and name not in split
+    ]
+    children.append(Gang("rest", 0, [pod for pods in tasks.values() for pod in pods]))
+    children = [child for child in children if child.minimum or child.members]
+    tree = Gang(gang.name, len(children), children=children)
+    elastic = sum(child.fewest_pods < len(child.members) for child in children)
+    if tree.fewest_pods < gang.minimum < len(gang.pods) and elastic > 1:
+        translation.note(
+            "approximated: a minMember above the task minimums is taken from the first tasks", gang.pods
+        )
+    tree.require_pods(gang.minimum)
+    return translation.all_of(gang.name, children)
+
+
+def _within(
+    translation: Translation,
+    gang: Gang,
+    network: volcano.NetworkTopology | None,
+    tiers: Sequence[volcano.HyperNodeSpec],
+) -> Gang:
+    """Apply a network topology constraint to a gang."""
+    if network is None:
+        return gang
+    numbers = sorted({item.tier for item in tiers})
+    highest = 1 if network.highest_tier_allowed is None else network.highest_tier_allowed
+    if network.highest_tier_name:
+        highest = next((item.tier for item in tiers if item.tier_name == network.highest_tier_name), -1)
+    allowed = [tier for tier in numbers if tier <= highest]
+    if network.mode == "soft":
+        gang.preferred = tuple(map(tier_label, reversed(numbers)))
+    elif not allowed:
+        translation.hold(
+            "the input has no HyperNode of the gang's tier; add hypernodes.topology.volcano.sh", gang.members
+        )
+    elif highest <= numbers[-1]:  # the tier above the highest is the whole cluster
+        gang.required = (tier_label(allowed[-1]),)
+    return gang

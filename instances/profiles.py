@@ -1,0 +1,42 @@
+"""Let kube-scheduler profiles stand in for other schedulers."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from ..models.errors import KubestowError
+from ..models.kubernetes.config import KubeSchedulerConfiguration
+from ..models.snapshot import Snapshot
+from .unmodelled import affecting
+
+_DEFAULT = "default-scheduler"
+
+
+def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:
+    """Give each scheduler name a copy of the profile that it maps to."""
+    if not mapping:
+        return snapshot
+    configuration = snapshot.configuration or KubeSchedulerConfiguration()
+    profiles = {item.scheduler_name: item for item in configuration.profiles}
+    pods = Counter(pod.spec.scheduler_name for pod in snapshot.pods if not pod.is_terminal)
+    notes = list(snapshot.notes)
+    for name, target in mapping.items():
+        if target not in profiles:
+            raise KubestowError(
+                f"--scheduler-profile: there is no profile {target!r}; choose from {', '.join(profiles)}"
+            )
+        profiles[name] = profiles[target].model_copy(update={"scheduler_name": name})
+        text = f"a kube-scheduler profile stands in for scheduler {name}; greedy results are kube-scheduler's"
+        notes.append(affecting(text, pods[name]))
+    configuration = configuration.model_copy(update={"profiles": tuple(profiles.values())})
+    return replace(snapshot, configuration=configuration, notes=tuple(dict.fromkeys(notes)))
+
+
+def with_default_profiles(snapshot: Snapshot, names: Iterable[str]) -> Snapshot:
+    """Map the scheduler names that have no profile to the default one, else the first."""
+    known = [
+        item.scheduler_name for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
+    ]
+    return with_profiles(
+        snapshot, dict.fromkeys(sorted({*names} - {*known}), _DEFAULT if _DEFAULT in known else known[0])
+    )

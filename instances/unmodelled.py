@@ -1,0 +1,93 @@
+"""Notes on input that affects placement but is not modelled."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+from ..models.kubernetes.annotations import UNMODELLED_MARKS
+from ..models.kubernetes.config import KubeSchedulerConfiguration, KubeSchedulerProfile
+from ..models.snapshot import Snapshot
+
+_POLICIES: Final = frozenset(
+    (
+        *("Queue", "Cohort", "AdmissionCheck", "WorkloadPriorityClass", "ElasticQuota", "Reservation"),
+        *("NodeResourceTopology", "NodeOverlay", "CapacityQuota", "ProvisioningRequest"),
+    )
+)
+_JOBS: Final = frozenset(
+    (
+        *(
+            "JobSet",
+            "LeaderWorkerSet",
+            "AppWrapper",
+            "RayJob",
+            "RayCluster",
+            "RayService",
+            "SparkApplication",
+        ),
+        *("TrainJob", "PyTorchJob", "TFJob", "MPIJob", "XGBoostJob", "PaddleJob", "JAXJob", "PodCliqueSet"),
+    )
+)
+
+
+def affecting(text: str, pods: int, *, at_most: bool = False) -> str:
+    """Append the number of affected pods to a note."""
+    return f"{text} ({'up to ' * at_most}{pods} pod{'s' * (pods != 1)})"
+
+
+def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:
+    """List the kinds that are not read, by whether they can affect placement."""
+    counts = {kind: f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items())}
+    if policies := [counts.pop(kind) for kind in sorted(_POLICIES & counts.keys())]:
+        yield affecting(f"not modelled: {', '.join(policies)}", pending_pods(snapshot), at_most=True)
+    if jobs := [counts.pop(kind) for kind in sorted(_JOBS & counts.keys())]:
+        yield f"not modelled: {', '.join(jobs)}; only their pods, Kueue Workloads and PodGroups count"
+    if counts:
+        yield f"kinds that play no part: {', '.join(counts.values())}"
+
+
+def pending_pods(snapshot: Snapshot) -> int:
+    """Count the pods without a node."""
+    return sum(not (pod.spec.node_name or pod.is_terminal) for pod in snapshot.pods)
+
+
+def unmodelled_fields(snapshot: Snapshot, found: Mapping[tuple[str, str], Collection[str]]) -> Iterator[str]:
+    """Describe fields that the reader found, given the objects that use each by kind and field."""
+    for (kind, field), objects in found.items():
+        pods = len(objects) if kind == "Pod" else pending_pods(snapshot)
+        yield affecting(f"not modelled: the {kind} field {field}", pods, at_most=kind != "Pod")
+
+
+def unmodelled(snapshot: Snapshot) -> Iterator[str]:
+    """Describe other schedulers, and the annotations, gates and profile settings that have no effect."""
+    profiles = {
+        item.scheduler_name: item
+        for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
+    }
+    pods = [pod for pod in snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
+    for name, number in Counter(pod.spec.scheduler_name for pod in pods if not pod.spec.node_name).items():
+        if name not in profiles:
+            remedy = f"map it with --scheduler-profile {name}={next(iter(profiles))}"
+            yield affecting(f"left pending: scheduler {name} has no profile; {remedy}", number)
+        elif settings := ", ".join(_group_settings(profiles[name])):
+            yield affecting(f"not modelled: {settings} in profile {name}", number, at_most=True)
+    marks = Counter(
+        key
+        for pod in pods
+        for key in UNMODELLED_MARKS.intersection((*pod.metadata.annotations, *pod.metadata.labels))
+    )
+    for key, number in sorted(marks.items()):
+        yield affecting(f"not modelled: {key}", number)
+    for gate in sorted(snapshot.feature_gates.unmodelled):
+        yield affecting(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)
+
+
+def _group_settings(profile: KubeSchedulerProfile) -> Iterator[str]:
+    plugins = profile.plugins
+    if plugins.placement_generate.disables("TopologyPlacementGenerator"):
+        yield "disabling placementGenerate"
+    if any(ref.weight > 1 for ref in plugins.placement_score.enabled):
+        yield "placementScore weights"
+    for ref in plugins.multi_point.disabled:
+        if ref.name in ("GangScheduling", "TopologyPlacementGenerator", "PodGroupPodsCount"):
+            yield f"disabling {ref.name}"

@@ -1,0 +1,45 @@
+"""Base classes for the custom resources of gang schedulers and autoscalers."""
+
+from typing import Annotated, ClassVar
+
+from pydantic import Field
+
+from .base import Int32, KubeModel
+from .meta import KubeObject
+
+Count = Annotated[Int32, Field(ge=0)]
+Size = Annotated[Int32, Field(gt=0)]
+
+
+class CustomPart(KubeModel):
+    """Part of a custom resource. Its schema is read only in part, so only near misspellings are reported."""
+
+
+class CustomResource(KubeObject, CustomPart):
+    """A custom resource. Its kind may also exist in other API groups."""
+
+
+class ClusterResource(CustomResource):
+    """A custom resource without a namespace."""
+
+    namespaced: ClassVar[bool] = False
+
+
+class TopologyLevel(CustomPart):
+    """A node label; KAI also accepts an alias for it."""
+
+    node_label: str = Field(min_length=1)
+    alias: str = ""
+
+
+class TopologySpec(CustomPart):
+    """Levels, widest first."""
+
+    levels: tuple[TopologyLevel, ...] = Field(min_length=1, max_length=16)
+
+    def down_to(self, level: str) -> tuple[str, ...]:
+        """Return the labels of a level and all above it, as rack names may repeat; empty if it is unknown."""
+        for depth, item in enumerate(self.levels, 1):
+            if level and level in (item.node_label, item.alias):
+                return tuple(above.node_label for above in self.levels[:depth])
+        return ()

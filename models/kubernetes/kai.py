@@ -1,0 +1,81 @@
+"""The KAI scheduler's resources. Source: KAI-Scheduler pkg/apis (scheduling/v2alpha2, kai/v1alpha1)."""
+
+from typing import Final, Literal
+
+from pydantic import field_validator
+
+from .base import shared
+from .custom import ClusterResource, Count, CustomPart, CustomResource, TopologySpec
+
+GROUP_NAME: Final = "pod-group-name"
+SUBGROUP: Final = "kai.scheduler/subgroup-name"
+QUEUE: Final = "kai.scheduler/queue"
+NODE_POOL: Final = "kai.scheduler/node-pool"
+TOPOLOGY: Final = "kai.scheduler/topology"
+REQUIRED: Final = "kai.scheduler/topology-required-placement"
+PREFERRED: Final = "kai.scheduler/topology-preferred-placement"
+MIN_MEMBER: Final = "kai.scheduler/batch-min-member"
+_MAX_DEPTH: Final = 16
+
+
+class KaiConstraint(CustomPart):
+    """Levels of a Topology."""
+
+    topology: str = ""
+    required_topology_level: str = ""
+    preferred_topology_level: str = ""
+
+
+class KaiGroup(CustomPart):
+    """The fields that a PodGroup and its subgroups share."""
+
+    min_member: Count | None = None
+    min_sub_group: Count | None = None
+    topology_constraint: KaiConstraint = shared(KaiConstraint())
+
+
+class KaiSubGroup(KaiGroup):
+    """A node of a PodGroup's tree."""
+
+    name: str
+    parent: str = ""
+
+
+class KaiGroupSpec(KaiGroup):
+    """A tree of gangs."""
+
+    sub_groups: tuple[KaiSubGroup, ...] = ()
+    priority_class_name: str = ""
+    preemptibility: Literal["", "preemptible", "non-preemptible", "semi-preemptible"] = ""
+
+    @field_validator("sub_groups")
+    @classmethod
+    def _form_a_tree(cls, groups: tuple[KaiSubGroup, ...]) -> tuple[KaiSubGroup, ...]:
+        parents = {item.name: item.parent for item in groups}
+        if len(parents) < len(groups) or "" in parents:
+            raise ValueError("each subgroup needs a unique name")
+        for name in parents:
+            above = name
+            for _ in range(_MAX_DEPTH):
+                above = parents.get(above, above)
+            if above:
+                raise ValueError(
+                    f"the parents of {name!r} must exist and form a tree of at most {_MAX_DEPTH} levels"
+                )
+        return groups
+
+
+class KaiPodGroup(CustomResource):
+    """A gang whose pods name it in an annotation."""
+
+    api_version: str = "scheduling.run.ai/v2alpha2"
+    kind: str = "PodGroup"
+    spec: KaiGroupSpec = shared(KaiGroupSpec())
+
+
+class KaiTopology(ClusterResource):
+    """A hierarchy of node labels."""
+
+    api_version: str = "kai.scheduler/v1alpha1"
+    kind: str = "Topology"
+    spec: TopologySpec

@@ -1,0 +1,206 @@
+"""Kueue's resources, in v1beta1 and v1beta2. Source: kubernetes-sigs/kueue apis/kueue."""
+
+from typing import Final, Self
+
+from pydantic import Field, model_validator
+
+from .base import Bool, Int32, StringMap, Texts, shared
+from .custom import ClusterResource, Count, CustomPart, CustomResource, Size, TopologySpec
+from .meta import Condition
+from .node import Taint
+from .pod import PodTemplateSpec, Toleration
+
+_VERSION: Final = "kueue.x-k8s.io/v1beta2"
+
+QUEUE: Final = "kueue.x-k8s.io/queue-name"
+WORKLOAD: Final = "kueue.x-k8s.io/workload"
+PREBUILT: Final = "kueue.x-k8s.io/prebuilt-workload-name"
+PRIORITY_CLASS: Final = "kueue.x-k8s.io/priority-class"
+POD_SET: Final = "kueue.x-k8s.io/podset"
+ROLE_HASH: Final = "kueue.x-k8s.io/role-hash"
+GROUP_NAME: Final = "kueue.x-k8s.io/pod-group-name"
+GROUP_TOTAL: Final = "kueue.x-k8s.io/pod-group-total-count"
+MIN_PARALLELISM: Final = "kueue.x-k8s.io/job-min-parallelism"
+REQUIRED: Final = "kueue.x-k8s.io/podset-required-topology"
+PREFERRED: Final = "kueue.x-k8s.io/podset-preferred-topology"
+SLICE_LEVEL: Final = "kueue.x-k8s.io/podset-slice-required-topology"
+SLICE_SIZE: Final = "kueue.x-k8s.io/podset-slice-size"
+SLICE_LAYERS: Final = "kueue.x-k8s.io/podset-slice-required-topology-constraints"
+SET_GROUP: Final = "kueue.x-k8s.io/podset-group-name"
+GATES: Final = ("kueue.x-k8s.io/admission", "kueue.x-k8s.io/topology")
+POD_SET_LABELS: Final = (
+    POD_SET,
+    "jobset.sigs.k8s.io/replicatedjob-name",
+    "training.kubeflow.org/replica-type",
+    "ray.io/group",
+)
+"""Labels that name a pod's pod set."""
+
+
+class SliceLayer(CustomPart):
+    """Each slice of `size` pods is in one domain of `topology`."""
+
+    topology: str = Field(min_length=1)
+    size: Size
+
+
+class TopologyRequest(CustomPart):
+    """The topology levels of a pod set and its slices."""
+
+    required: str = ""
+    preferred: str = ""
+    pod_set_group_name: str = ""
+    pod_set_slice_required_topology: str = ""
+    pod_set_slice_size: Size | None = None
+    podset_slice_required_topology_constraints: tuple[SliceLayer, ...] = Field(default=(), max_length=3)
+
+    @model_validator(mode="after")
+    def _has_slice_size(self) -> Self:
+        if self.pod_set_slice_required_topology and not self.layers:
+            raise ValueError("a slice topology requires a slice size")
+        return self
+
+    @property
+    def layers(self) -> tuple[SliceLayer, ...]:
+        """The slice layers, outermost first."""
+        level, size = self.pod_set_slice_required_topology, self.pod_set_slice_size
+        single = (SliceLayer(topology=level, size=size),) if level and size else ()
+        return self.podset_slice_required_topology_constraints or single
+
+    @property
+    def levels(self) -> list[str]:
+        """Every level that the request names."""
+        return [
+            level
+            for level in (self.required, self.preferred, *(item.topology for item in self.layers))
+            if level
+        ]
+
+
+class PodSet(CustomPart):
+    """Identical pods of a Workload."""
+
+    name: str = "main"
+    template: PodTemplateSpec
+    count: Count = 1
+    min_count: Count | None = None
+    topology_request: TopologyRequest | None = None
+
+    @model_validator(mode="after")
+    def _minimum_within_count(self) -> Self:
+        if (self.min_count or 0) > self.count:
+            raise ValueError(f"minCount must be at most count, {self.count}")
+        return self
+
+
+class KueueWorkloadSpec(CustomPart):
+    """Pod sets that are admitted together."""
+
+    pod_sets: tuple[PodSet, ...] = Field(min_length=1)
+    queue_name: str = ""
+    priority: Int32 | None = None
+    active: Bool = True
+
+    @model_validator(mode="after")
+    def _unique_names(self) -> Self:
+        if len({item.name for item in self.pod_sets}) < len(self.pod_sets):
+            raise ValueError("the names of podSets must be unique")
+        return self
+
+
+class PodSetStatus(CustomPart):
+    """The admitted, or reclaimable, pods of a pod set."""
+
+    name: str = "main"
+    count: Count | None = None
+    flavors: StringMap = Field(default_factory=dict)
+
+
+class KueueAdmission(CustomPart):
+    """The flavors that Kueue chose."""
+
+    pod_set_assignments: tuple[PodSetStatus, ...] = ()
+
+
+class KueueWorkloadStatus(CustomPart):
+    """Admission state; `cluster_name` is set if MultiKueue runs the Workload elsewhere."""
+
+    conditions: tuple[Condition, ...] = ()
+    admission: KueueAdmission | None = None
+    reclaimable_pods: tuple[PodSetStatus, ...] = ()
+    cluster_name: str = ""
+
+
+class KueueWorkload(CustomResource):
+    """The demand of a job of any kind."""
+
+    api_version: str = _VERSION
+    kind: str = "Workload"
+    spec: KueueWorkloadSpec
+    status: KueueWorkloadStatus = shared(KueueWorkloadStatus())
+
+
+class ResourceFlavorSpec(CustomPart):
+    """The nodes of a flavor."""
+
+    node_labels: StringMap = Field(default_factory=dict)
+    node_taints: tuple[Taint, ...] = ()
+    tolerations: tuple[Toleration, ...] = ()
+    topology_name: str = ""
+
+
+class ResourceFlavor(ClusterResource):
+    """A class of nodes."""
+
+    api_version: str = _VERSION
+    kind: str = "ResourceFlavor"
+    spec: ResourceFlavorSpec = shared(ResourceFlavorSpec())
+
+
+class KueueTopology(ClusterResource):
+    """A hierarchy of node labels."""
+
+    api_version: str = _VERSION
+    kind: str = "Topology"
+    spec: TopologySpec
+
+
+class LocalQueueSpec(CustomPart):
+    """The ClusterQueue behind a LocalQueue."""
+
+    cluster_queue: str = ""
+
+
+class LocalQueue(CustomResource):
+    """The queue that jobs name."""
+
+    api_version: str = _VERSION
+    kind: str = "LocalQueue"
+    spec: LocalQueueSpec = shared(LocalQueueSpec())
+
+
+class FlavorReference(CustomPart):
+    """A flavor of a ClusterQueue; its quota is not read."""
+
+    name: str
+
+
+class ResourceGroup(CustomPart):
+    """Resources that a pod set takes from a single flavor."""
+
+    covered_resources: Texts = ()
+    flavors: tuple[FlavorReference, ...] = ()
+
+
+class ClusterQueueSpec(CustomPart):
+    """The flavors that a queue offers."""
+
+    resource_groups: tuple[ResourceGroup, ...] = ()
+
+
+class ClusterQueue(ClusterResource):
+    """A pool of flavors."""
+
+    api_version: str = _VERSION
+    kind: str = "ClusterQueue"
+    spec: ClusterQueueSpec = shared(ClusterQueueSpec())

@@ -1,0 +1,162 @@
+"""Volcano's resources. Source: volcano.sh/apis (scheduling/v1beta1, batch/v1alpha1, topology/v1alpha1)."""
+
+from collections.abc import Iterable
+from typing import Final, Literal, Self
+
+from pydantic import Field, model_validator
+
+from .base import Texts, shared
+from .coscheduling import CoschedulingSpec
+from .custom import ClusterResource, Count, CustomPart, CustomResource, Size
+from .label_selectors import LabelSelector
+from .pod import PodTemplateSpec
+
+GROUP_NAMES: Final = ("scheduling.k8s.io/group-name", "scheduling.volcano.sh/group-name")
+TASK: Final = "volcano.sh/task-spec"
+PARTITION: Final = "volcano.sh/partition-id"
+PREEMPTABLE: Final = "volcano.sh/preemptable"
+MIN_MEMBER: Final = "scheduling.volcano.sh/group-min-member"
+
+
+class NetworkTopology(CustomPart):
+    """The highest HyperNode tier that a group may span."""
+
+    mode: Literal["hard", "soft"] = "hard"
+    highest_tier_allowed: Count | None = None
+    highest_tier_name: str = ""
+
+
+class SubGroupPolicy(CustomPart):
+    """Splits the selected pods into subgroups by label values."""
+
+    name: str = ""
+    label_selector: LabelSelector | None = None
+    match_label_keys: Texts = ()
+    sub_group_size: Count = 1
+    min_sub_groups: Count = 0
+    network_topology: NetworkTopology | None = None
+
+
+class VolcanoGroupSpec(CoschedulingSpec):
+    """Minimum sizes and topology of a gang."""
+
+    min_task_member: dict[str, Count] = Field(default_factory=dict)
+    sub_group_policy: tuple[SubGroupPolicy, ...] = ()
+    network_topology: NetworkTopology | None = None
+    priority_class_name: str = ""
+
+
+class VolcanoPodGroup(CustomResource):
+    """A gang whose pods name it in an annotation."""
+
+    api_version: str = "scheduling.volcano.sh/v1beta1"
+    kind: str = "PodGroup"
+    spec: VolcanoGroupSpec = shared(VolcanoGroupSpec())
+
+
+class PartitionPolicy(CustomPart):
+    """Splits a task into subgroups."""
+
+    partition_size: Size
+    min_partitions: Count = 0
+    network_topology: NetworkTopology | None = None
+
+
+class VolcanoTask(CustomPart):
+    """Identical pods of a Job."""
+
+    name: str = ""
+    replicas: Count = 0
+    min_available: Count | None = None
+    template: PodTemplateSpec
+    partition_policy: PartitionPolicy | None = None
+
+
+class VolcanoJobSpec(CustomPart):
+    """Tasks that start together."""
+
+    tasks: tuple[VolcanoTask, ...] = ()
+    min_available: Count = 0
+    network_topology: NetworkTopology | None = None
+    scheduler_name: str = "volcano"
+    priority_class_name: str = ""
+
+
+class VolcanoJobState(CustomPart):
+    """The phase of a Job."""
+
+    phase: str = ""
+
+
+class VolcanoJobStatus(CustomPart):
+    """The status of a Job."""
+
+    state: VolcanoJobState = shared(VolcanoJobState())
+
+
+class VolcanoJob(CustomResource):
+    """A job that has no pods until its PodGroup is enqueued."""
+
+    api_version: str = "batch.volcano.sh/v1alpha1"
+    kind: str = "Job"
+    spec: VolcanoJobSpec = shared(VolcanoJobSpec())
+    status: VolcanoJobStatus = shared(VolcanoJobStatus())
+
+
+class ExactMatch(CustomPart):
+    """Selects one name."""
+
+    name: str
+
+
+class RegexMatch(CustomPart):
+    """Selects names by a Go regular expression."""
+
+    pattern: str
+
+    @model_validator(mode="after")
+    def _compiles(self) -> Self:
+        self.select(())
+        return self
+
+    def select(self, names: Iterable[str]) -> list[str]:
+        """Return the matching names."""
+        import re2
+
+        options = re2.Options()
+        options.log_errors = False
+        try:
+            return list(filter(re2.compile(self.pattern, options).search, names))
+        except re2.error:
+            raise ValueError(f"{self.pattern!r} is not a regular expression") from None
+
+
+class MemberSelector(CustomPart):
+    """Selects the members of a HyperNode."""
+
+    exact_match: ExactMatch | None = None
+    regex_match: RegexMatch | None = None
+    label_match: LabelSelector | None = None
+
+
+class HyperNodeMember(CustomPart):
+    """Nodes, or HyperNodes of a lower tier."""
+
+    type: Literal["Node", "HyperNode"]
+    selector: MemberSelector
+
+
+class HyperNodeSpec(CustomPart):
+    """The tier and members of a network domain."""
+
+    tier: Count
+    tier_name: str = ""
+    members: tuple[HyperNodeMember, ...] = ()
+
+
+class HyperNode(ClusterResource):
+    """A network domain."""
+
+    api_version: str = "topology.volcano.sh/v1alpha1"
+    kind: str = "HyperNode"
+    spec: HyperNodeSpec

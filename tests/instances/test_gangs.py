@@ -1,0 +1,279 @@
+"""Gangs of other systems, from their manifests to the answers of each command."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from support.ecosystem import (
+    BLOCK,
+    HOST,
+    KUEUE,
+    LEVELS,
+    RACK,
+    hypernode,
+    job,
+    nodes,
+    obj,
+    pod_set,
+    pods,
+    queue,
+    solve,
+    template,
+    workload,
+)
+
+import kubestow
+from kubestow.instances.anonymous.secrets import without_secrets
+from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
+from kubestow.instances.manifests import snapshot_of
+from kubestow.instances.writing import snapshot_json
+from kubestow.models.errors import InputError
+from kubestow.models.kubernetes.kube_version import KubeVersion
+
+# Racks of 3, 3 and 2 cores; block a has 6. Rack names repeat between the blocks.
+NODES = nodes(a1x=2, a1y=1, a2x=3, b1x=2)
+SETTINGS = [
+    *queue(),
+    obj("kai.scheduler/v1alpha1", "Topology", "acme", levels=[LEVELS[0], LEVELS[1] | {"alias": "rack"}]),
+    hypernode("acme-1", 1, {"regexMatch": {"pattern": "^a1"}}),
+    hypernode("acme-2", 1, {"labelMatch": {"matchLabels": {RACK: "2"}}}),
+    hypernode("acme-3", 1, {"exactMatch": {"name": "b1x"}}),
+    hypernode("acme-a", 2, {"exactMatch": {"name": "acme-1"}}, {"exactMatch": {"name": "acme-2"}}),
+]
+KAI_RACK = {"topology": "acme", "requiredTopologyLevel": "rack"}
+TIER_1 = {"highestTierAllowed": 1}
+
+
+def coscheduling(count, minimum):
+    group = obj("scheduling.x-k8s.io/v1alpha1", "PodGroup", "acme", minMember=minimum)
+    return [group, *pods("acme", count, {"scheduling.x-k8s.io/pod-group": "acme"})]
+
+
+def volcano(tasks, **spec):
+    found = [obj("scheduling.volcano.sh/v1beta1", "PodGroup", "acme", **spec)]
+    for name, count in tasks.items():
+        found += pods(
+            name,
+            count,
+            {"volcano.sh/task-spec": name},
+            {"scheduling.k8s.io/group-name": "acme"},
+            schedulerName="volcano",
+        )
+    return found
+
+
+def volcano_job(replicas, size):
+    policy = {"partitionSize": size, "networkTopology": TIER_1}
+    task = {"name": "acme", "replicas": replicas, "template": template(), "partitionPolicy": policy}
+    return [obj("batch.volcano.sh/v1alpha1", "Job", "acme", tasks=[task])]
+
+
+def kai(sizes, **spec):
+    subgroups = [{"name": name, "minMember": n, "topologyConstraint": KAI_RACK} for name, n in sizes.items()]
+    found = [obj("scheduling.run.ai/v2alpha2", "PodGroup", "acme", **{"subGroups": subgroups, **spec})]
+    for name, count in sizes.items():
+        found += pods(
+            name,
+            count,
+            {"kai.scheduler/subgroup-name": name},
+            {"pod-group-name": "acme"},
+            schedulerName="kai-scheduler",
+        )
+    return found
+
+
+def plain_pods(count, total):
+    annotations = {KUEUE + "pod-group-total-count": str(total), KUEUE + "podset-required-topology": RACK}
+    return pods(
+        "acme",
+        count,
+        {KUEUE + "pod-group-name": "acme"},
+        annotations,
+        schedulingGates=[{"name": KUEUE + "admission"}],
+    )
+
+
+def sliced(count, size, **request):
+    return workload(pod_set(count, podSetSliceRequiredTopology=RACK, podSetSliceSize=size, **request))
+
+
+def layered(count):
+    layers = [{"topology": BLOCK, "size": 4}, {"topology": HOST, "size": 2}]
+    return job(count, {"podset-slice-required-topology-constraints": json.dumps(layers)})
+
+
+CASES = {
+    "coscheduling: too large": (coscheduling(9, 9), 0),
+    "coscheduling: above the minimum": (coscheduling(9, 3), 8),
+    "coscheduling: PodGroup missing": (coscheduling(2, 2)[1:], 0),
+    "kueue: one rack": ([workload(pod_set(3, required=RACK))], 3),
+    "kueue: racks of one name are two racks": ([workload(pod_set(4, required=RACK))], 0),
+    "kueue: preferred rack": ([workload(pod_set(4, preferred=RACK))], 4),
+    "kueue: partial admission": ([workload(pod_set(5, required=RACK) | {"minCount": 2})], 3),
+    "kueue: every pod set": ([workload(pod_set(1, "lead"), pod_set(4, required=RACK))], 0),
+    "kueue: a rack for each pod set": ([workload(*(pod_set(2, n, required=RACK) for n in "pq"))], 4),
+    "kueue: pod set group": (
+        [workload(*(pod_set(2, n, required=RACK, podSetGroupName="g") for n in "pq"))],
+        0,
+    ),
+    "kueue: slices": ([sliced(6, 3, required=BLOCK)], 6),
+    "kueue: slices that waste cores": ([sliced(6, 2, required=BLOCK)], 0),
+    "kueue: slice layers": ([layered(4)], 4),
+    "kueue: slice layers, too large": ([layered(8)], 0),
+    "kueue: inactive": ([workload(pod_set(1), active=False)], 0),
+    "kueue: unknown level": ([workload(pod_set(1, preferred="acme.io/row"))], 0),
+    "kueue: suspended Job": ([job(3, {"podset-required-topology": RACK})], 3),
+    "kueue: gated pods": (plain_pods(3, 3), 3),
+    "kueue: incomplete pod group": (plain_pods(2, 3), 0),
+    "volcano: tier 1": (volcano({"p": 4}, minMember=4, networkTopology=TIER_1), 0),
+    "volcano: tier 2": (volcano({"p": 8}, minMember=4, networkTopology={"highestTierAllowed": 2}), 6),
+    "volcano: soft": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "soft"}), 7),
+    "volcano: task minimum": (volcano({"p": 1, "q": 3}, minMember=3, minTaskMember={"p": 2}), 0),
+    "volcano: minMember above the tasks": (volcano({"p": 1, "q": 9}, minMember=9, minTaskMember={"p": 1}), 0),
+    "volcano: partitions": (volcano_job(6, 2), 6),
+    "volcano: too many partitions": (volcano_job(8, 2), 0),
+    "kai: subgroups": (kai({"p": 3, "q": 3}), 6),
+    "kai: every subgroup": (kai({"p": 3, "q": 4}), 0),
+    "kai: minSubGroup": (kai({"p": 3, "q": 4}, minSubGroup=1), 3),
+    "kai: parent level": (kai({"p": 2, "q": 2}, topologyConstraint=KAI_RACK), 0),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_placed_pods_are_the_same_after_anonymising_and_rewriting(case):
+    gang, expected = CASES[case]
+    objects = [*NODES, *SETTINGS, *gang]
+    hidden = list(anonymous(without_secrets(objects), Anonymiser()))
+    assert "acme" not in json.dumps(hidden)
+    for variant in (objects, hidden, [json.loads(snapshot_json(snapshot_of(objects)))]):
+        solution = solve(variant)
+        assert (len(solution.placed), solution.proven) == (expected, True)
+
+
+@pytest.mark.parametrize("version", KubeVersion)
+def test_trees_hold_under_every_release_and_with_mixed_priorities(version):
+    for count, expected in ((3, 4), (4, 0)):
+        leader = pod_set(1, "lead") | {"template": template(priority=5)}
+        snapshot = snapshot_of([*NODES, *queue(), workload(leader, pod_set(count, required=RACK))])
+        for scheduler in (kubestow.greedy, kubestow.solve):
+            assert len(scheduler(replace(snapshot, kube_version=version)).placed) == expected
+
+
+def test_a_preferred_level_is_kept_if_possible():
+    placed = solve([*NODES, *queue(), workload(pod_set(3, preferred=RACK))]).placed
+    assert len({node[:2] for node in placed.values()}) == 1
+
+
+@pytest.mark.parametrize("count, expected", [(3, {"a2x"}), (4, set())])
+def test_a_pod_set_takes_one_flavor_with_its_tolerations(count, expected):
+    cluster = [*nodes({"gpu": "old"}, a1x=2), *nodes({"gpu": "new"}, a2x=3), *nodes({"gpu": "none"}, b1x=9)]
+    cluster[1]["spec"]["taints"] = [{"key": "new", "effect": "NoSchedule"}]
+    flavors = queue(
+        old={"nodeLabels": {"gpu": "old"}},
+        new={"nodeLabels": {"gpu": "new"}, "tolerations": [{"key": "new"}]},
+    )
+    assert set(solve([*cluster, *flavors, workload(pod_set(count))]).placed.values()) == expected
+
+
+def test_a_job_and_its_workload_are_one_demand():
+    owned = workload(pod_set(2))
+    owned["metadata"]["ownerReferences"] = pods("acme", 1)[0]["metadata"]["ownerReferences"]
+    solution = solve([*NODES, *queue(), job(2, {}), owned], expand=True)
+    assert len(solution.placed) == 2
+    assert any("Kueue's quota" in note and "(2 pods)" in note for note in solution.notes)
+
+
+@pytest.mark.parametrize("preemptibility, evicted", [("preemptible", 1), ("non-preemptible", 0)])
+def test_non_preemptible_pods_are_no_victims(preemptibility, evicted):
+    group, member = kai({"p": 1}, subGroups=[], preemptibility=preemptibility)
+    member["spec"]["nodeName"] = "a1x"
+    objects = [*nodes(a1x=1), group, member, *pods("vip", 1, priority=9)]
+    assert len(solve(objects).evicted) == evicted
+    assert evicted or "non-preemptible" in str(
+        kubestow.why(snapshot_of(objects), "vip-0", workers=1).to_dict()
+    )
+
+
+@pytest.mark.parametrize(
+    "gang, copies",
+    [
+        ([job(2, {"podset-required-topology": RACK})], 3),
+        ([sliced(4, 2)], 1),
+        (volcano_job(3, 3), 2),
+        (kai({"p": 2, "q": 1}), 2),
+        (plain_pods(1, 2), 3),
+    ],
+)
+def test_fit_copies_the_whole_gang(tmp_path, gang, copies):
+    (file := tmp_path / "gang.json").write_text(json.dumps(gang))
+    answer = kubestow.fit(snapshot_of([*NODES, *SETTINGS]), file, workers=1).to_dict()
+    assert answer["optimal"]["copies"] == copies
+
+
+def test_fit_copies_a_gang_of_the_cluster():
+    snapshot = snapshot_of([*nodes(a1x=5, b1x=9), *queue(), layered(4)])
+    assert kubestow.fit(snapshot, "job/acme", workers=1).to_dict()["optimal"]["copies"] == 2
+
+
+def test_why_names_the_level():
+    snapshot = snapshot_of([*NODES, *queue(), sliced(6, 2, required=BLOCK)])
+    assert RACK in str(kubestow.why(snapshot, "acme-0", workers=1).to_dict())
+
+
+def test_drain_moves_an_admitted_workload_to_another_rack_as_one():
+    admitted = workload(pod_set(2, required=RACK)) | {"status": {"admission": {}}}
+    running = [
+        pods(n, 1, None, {KUEUE + "workload": "acme"}, nodeName=n, nodeSelector={HOST: n})[0]
+        for n in ("a1x", "a1y")
+    ]
+    snapshot = snapshot_of([*nodes(a1x=1, a1y=1, a2x=1, b1x=2), *queue(), admitted, *running])
+    moves = kubestow.drain(snapshot, ["a1x", "a1y"], workers=1).to_frame()
+    assert list(moves["to"]) == ["b1x", "b1x"]
+
+
+def test_rebalance_frees_racks_for_slices():
+    snapshot = snapshot_of([*NODES, *queue(), sliced(6, 3), *pods("web", 1, nodeName="a2x")])
+    assert list(kubestow.rebalance(snapshot, goal="admit", workers=1).to_frame()["to"]) == ["b1x"]
+
+
+@pytest.mark.parametrize("gang", [[workload(pod_set(5, required=RACK))], [sliced(5, 5)], volcano_job(5, 5)])
+def test_provision_completes_a_rack(tmp_path, gang):
+    group = {"name": "more", "template": {"labels": {BLOCK: "a", RACK: "2"}, "allocatable": {"cpu": "1"}}}
+    (file := tmp_path / "groups.json").write_text(json.dumps({"nodeGroups": [group]}))
+    purchase = kubestow.provision(
+        snapshot_of([*NODES, *SETTINGS, *gang]), [str(file)], workers=1
+    ).answer.purchase
+    assert (purchase.nodes, purchase.scheduled) == (2, 5)
+
+
+@pytest.mark.parametrize("parallelism, expected", [(8, 8), (9, 0)])
+def test_a_job_declares_a_gang(parallelism, expected):
+    gang = obj(
+        "batch/v1",
+        "Job",
+        "j",
+        parallelism=parallelism,
+        template=template(),
+        scheduling={"schedulingPolicy": {"gang": {}}},
+    )
+    assert len(solve([*NODES, gang], expand=True).placed) == expected
+
+
+@pytest.mark.parametrize(
+    "objects, message",
+    [
+        (coscheduling(1, "3"), "PodGroup default/acme: spec.minMember"),
+        ([workload()], "spec.podSets"),
+        ([workload(pod_set(2**31 - 1))], "the limit is"),
+        (volcano_job(2**31 - 1, 2**20), "the limit is"),
+        ([workload(pod_set(1) | {"template": {}})], "template.spec.containers"),
+        ([sliced(4, 0)], "podSetSliceSize"),
+        ([job(2, {"podset-slice-size": "two"})], "Job default/acme: .*podset-slice-size"),
+        (kai({}, subGroups=[{"name": "p", "parent": "p"}]), "form a tree"),
+        ([hypernode("h", 1, {"regexMatch": {"pattern": "("}})], "not a regular expression"),
+        ([hypernode("h", 2, {"exactMatch": {"name": "h"}})], "lower tier"),
+    ],
+)
+def test_malformed_objects_are_refused(objects, message):
+    with pytest.raises(InputError, match=message):
+        snapshot_of(objects)
