@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -87,7 +87,8 @@ class Printing:
 
     def view_of(self, snapshot: Snapshot) -> View:
         """Return the view of an input."""
-        return self.view(snapshot.name, snapshot.pods, snapshot.nodes)
+        gates = snapshot.feature_gates.known_to(snapshot.kube_version)
+        return replace(self.view(snapshot.name, snapshot.pods, snapshot.nodes), gates=gates)
 
     def show(
         self,

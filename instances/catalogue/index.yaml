@@ -770,7 +770,7 @@ instances:
     leaves the Job pending.
   optimal: >-
     leaves it pending too, unless pods may move.
-  needs: [PodGroup]
+  needs: []
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}

@@ -1,4 +1,4 @@
-# Two moves free a rack for a Kueue Job
+# kueue-free-a-rack: Two moves free a rack for a Kueue Job.
 apiVersion: v1
 kind: Node
 metadata:

@@ -228,12 +228,12 @@ def test_drain_moves_an_admitted_workload_to_another_rack_as_one():
     ]
     snapshot = snapshot_of([*nodes(a1x=1, a1y=1, a2x=1, b1x=2), *queue(), admitted, *running])
     moves = kubestow.drain(snapshot, ["a1x", "a1y"], workers=1).to_frame()
-    assert list(moves["to"]) == ["b1x", "b1x"]
+    assert list(moves["target"]) == ["b1x", "b1x"]
 
 
 def test_rebalance_frees_racks_for_slices():
     snapshot = snapshot_of([*NODES, *queue(), sliced(6, 3), *pods("web", 1, nodeName="a2x")])
-    assert list(kubestow.rebalance(snapshot, goal="admit", workers=1).to_frame()["to"]) == ["b1x"]
+    assert list(kubestow.rebalance(snapshot, goal="admit", workers=1).to_frame()["target"]) == ["b1x"]
 
 
 @pytest.mark.parametrize("gang", [[workload(pod_set(5, required=RACK))], [sliced(5, 5)], volcano_job(5, 5)])

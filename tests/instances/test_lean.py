@@ -9,7 +9,7 @@ from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.files import read_files
 from kubestow.instances.parsing.lean import lean
 from kubestow.instances.parsing.unknown_fields import unknown_fields
-from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
+from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS, UNMODELLED_MARKS
 from kubestow.models.kubernetes.kinds import find_kind
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
@@ -71,4 +71,7 @@ def test_what_is_left(raw, left):
 
 
 def test_annotations_that_rules_read_are_all_of_other_parties():
-    assert {key for key in READ_ANNOTATIONS if "/" not in key} == {"vpaUpdates"}
+    assert {key for key in READ_ANNOTATIONS if "/" not in key} - UNMODELLED_MARKS == {
+        "vpaUpdates",
+        "pod-group-name",
+    }

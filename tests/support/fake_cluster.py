@@ -143,7 +143,7 @@ class Handler(BaseHTTPRequestHandler):
         url = urlsplit(self.path.removeprefix(cluster.prefix))
         parts = url.path.strip("/").split("/")
         if url.path == "/version":  # some builds of kubectl ask first
-            self.answer({"major": "1", "minor": "32", "gitVersion": "v1.32.4"})
+            self.answer({"major": "1", "minor": "32", "gitVersion": "v0.0.0-test"})
         elif url.path == "/apis":
             self.answer(self._groups())
         elif (parts[0], len(parts)) in (("api", 2), ("apis", 3)):

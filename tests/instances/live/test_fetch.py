@@ -27,6 +27,7 @@ from kubestow.instances.live.discovery import ASKED
 from kubestow.instances.live.fetch import Fetch
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.errors import KubestowError
+from kubestow.models.kubernetes.kinds import KINDS
 
 NAME = "zone-spread-dead-end"
 PODS = "pods"
@@ -91,7 +92,7 @@ def test_what_plays_no_part_is_not_kept():
 def test_every_page_is_told():
     with serving(bundled()) as cluster:
         fetched = Fetched(cluster)
-    lists = [(f"listing {item.resource}, page 1: objects",) for item in ASKED]
+    lists = [(f"listing {item.resource}, page 1: objects",) for item in ASKED if item.model in KINDS.values()]
     assert [told[:1] for told in fetched.progress] == [("asking the cluster what it serves",), *lists]
     assert sum(told[1] for told in fetched.progress[1:]) == len(fetched.names)
 
@@ -110,12 +111,16 @@ def test_nothing_is_asked_but_discovery_and_lists_of_what_is_read():
     with serving(bundled()) as cluster:
         Fetched(cluster)
         requests = cluster.requests
-    resources = {item.resource for item in ASKED}
+    resources = {item.resource for item in ASKED if item.model in KINDS.values()}
     lists = [path for _, path, _ in requests if "?" in path]
     assert {method for method, _, _ in requests} == {"GET"}
     assert {path.partition("?")[0].rpartition("/")[2] for path in lists} == resources
     assert "secrets" not in resources
-    assert all(re.fullmatch(r"/apis|/api/v1|/apis/[^/]+/v[^/]+", p) for _, p, _ in requests if p not in lists)
+    assert all(
+        re.fullmatch(r"/version|/apis|/api/v1|/apis/[^/]+/v[^/]+", p)
+        for _, p, _ in requests
+        if p not in lists
+    )
 
 
 WHOLE = [

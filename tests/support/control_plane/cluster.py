@@ -21,7 +21,9 @@ OTHER_OBJECTS = {
 class Cluster:
     def __init__(self, plane):
         self.plane, self.api, self.folder = plane, plane.api, plane.folder
-        self.add(resource("v1", "Namespace", NAMESPACE), *shared_objects())
+        self._unserved = () if self.api.has(f"/apis/{DRA}") else (DRA,)
+        shared = [item for item in shared_objects() if item["apiVersion"] not in self._unserved]
+        self.add(resource("v1", "Namespace", NAMESPACE), *shared)
         until(lambda: self.api.has(f"{collection('ServiceAccount')}/default"))
 
     def reset(self):
@@ -29,7 +31,12 @@ class Cluster:
 
         def remove(kinds, propagation):
             options = {"gracePeriodSeconds": 0, "propagationPolicy": propagation}
-            paths = [collection(kind, version) for version, names in kinds.items() for kind in names]
+            paths = [
+                collection(kind, version)
+                for version, names in kinds.items()
+                if version not in self._unserved
+                for kind in names
+            ]
             return [path for path in paths if self.api.call("DELETE", path, options)["items"]]
 
         self.plane.kubelet.frozen.clear()

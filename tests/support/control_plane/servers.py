@@ -37,7 +37,10 @@ class ControlPlane:
         self.folder, self.release = folder, version.rpartition(".")[0]
         self._bin = ROOT / ".venv" / "control-plane" / version / "bin"
         assert self._bin.is_dir(), f"run: make .venv/control-plane/{version}/.installed"
-        self._flags = {"kube-apiserver": ADMISSION_POLICIES, **(flags or {})}
+        self._flags = {
+            "kube-apiserver": ADMISSION_POLICIES if self.release >= "1.34" else (),
+            **(flags or {}),
+        }
         self._scheduler_config, self._processes = scheduler_config or {}, {}
         self.environment = {
             "PATH": f"{self._bin}{os.pathsep}{os.environ['PATH']}",
