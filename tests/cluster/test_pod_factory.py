@@ -9,6 +9,7 @@ from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, 
 from kubestow import load
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.lifecycle.pod_factory import PodFactory
+from kubestow.simulation.node_pods import NodePods
 
 RUNTIME = {
     "handler": "sandbox",
@@ -42,7 +43,7 @@ def demands(pod):
     )
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "Job", "DaemonSet"])
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "Job"])
 def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
     limits = {"limits": [{"type": "Container", "default": {"memory": "1Gi"}}]}
     cluster.add(
@@ -66,6 +67,18 @@ def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
         claim.spec for claim in real.resource_claims
     ]
     assert len(predicted.persistent_volume_claims) == len(real.persistent_volume_claims) > 0
+
+
+def test_a_new_node_gets_the_pods_of_its_daemon_sets(cluster):
+    cluster.add(node("n1"))
+    cluster.run(workload("agent", 100, kind="DaemonSet", priorityClassName="high"))
+    before = snapshot_of(cluster, dump(cluster))
+    cluster.add(node("n2"))
+    cluster.await_running("agent", 2)
+    after = snapshot_of(cluster, dump(cluster))
+    [predicted] = NodePods(before, after).of(after.nodes[1], ("n1",))
+    [real] = (pod for pod in after.pods if pod.spec.node_name == "n2")
+    assert demands(predicted) == demands(real)
 
 
 def test_a_replacement_comes_from_the_current_template(cluster):

@@ -48,8 +48,13 @@ OBSTACLES = {
     "terminating": {"cpu": 3000},
     "uncordon": {},
 }
-# These leave no DaemonSet pod pending: it is not created, or tolerates the cordon.
-NOT_FOR_DAEMONS = ("toleration", "nodeSelector", "nodeAffinity", "uncordon")
+OWNERS = {
+    **dict.fromkeys(OBSTACLES, KINDS),
+    # A DaemonSet creates no pod for a node that these exclude.
+    **dict.fromkeys(("toleration", "nodeSelector", "nodeAffinity"), KINDS[:-1]),
+    # These commands touch neither the pod nor its owner.
+    **dict.fromkeys(("terminating", "uncordon"), ("Pod",)),
+}
 
 
 def in_team(item):
@@ -67,9 +72,7 @@ def commands(cluster, step, *flags):
     return "\n".join(answer["suggestions"][0]["kubectl"])
 
 
-@pytest.mark.parametrize(
-    "step, kind", [(s, k) for s in OBSTACLES for k in KINDS if k != "DaemonSet" or s not in NOT_FOR_DAEMONS]
-)
+@pytest.mark.parametrize("step, kind", [(step, kind) for step, kinds in OWNERS.items() for kind in kinds])
 def test_the_pod_runs(cluster, step, kind):
     cluster.add(node("n1", taint="team" if step == "toleration" else None))
     cluster.run(in_team(bare("filler", 2000, nodeName="n1")))

@@ -3,7 +3,8 @@
 import json
 import ssl
 import time
-from contextlib import closing
+from contextlib import closing, contextmanager, nullcontext
+from copy import copy
 from http.client import HTTPSConnection
 
 NAMESPACE = "shop"
@@ -37,12 +38,23 @@ class Client:
     def __init__(self, port, certificate, token):
         self.port, self._token = port, token
         self._tls = ssl.create_default_context(cafile=certificate)
+        self._connection = None
+
+    def _connect(self):
+        return closing(HTTPSConnection("127.0.0.1", self.port, context=self._tls, timeout=90))
+
+    @contextmanager
+    def session(self):
+        """Yield a client that keeps one connection open, for a single thread that is never idle."""
+        client = copy(self)
+        with self._connect() as client._connection:  # noqa: SLF001
+            yield client
 
     def send(self, method, path, body=None):
         """Return the status code and the body of the response."""
         kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Content-Type": kind} | ({"Authorization": f"Bearer {self._token}"} if self._token else {})
-        with closing(HTTPSConnection("127.0.0.1", self.port, context=self._tls, timeout=90)) as connection:
+        with nullcontext(self._connection) if self._connection else self._connect() as connection:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
             return response.status, response.read()

@@ -25,7 +25,9 @@ class Kubelet(Thread):
             for pod in pods:
                 if pod["spec"].get("nodeName") not in (None, *self.frozen):
                     self._sync(pod)
-            if any("nodeName" not in pod["spec"] for pod in pods):
+            if any(
+                "nodeName" not in pod["spec"] and "Claim" in str(pod["spec"].get("volumes")) for pod in pods
+            ):
                 for claim in self._api.list("PersistentVolumeClaim"):
                     self._provision(claim)
 

@@ -66,7 +66,7 @@ class ControlPlane:
             )
             self.start_scheduler()
             self._await(self.api, "/api/v1/namespaces/default/serviceaccounts/default")
-            self.kubelet = Kubelet(self.api)
+            self.kubelet = Kubelet(stack.enter_context(self.api.session()))
             self.kubelet.start()
             stack.callback(self.kubelet.stop)
             self._cleanup = stack.pop_all()
