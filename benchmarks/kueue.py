@@ -55,7 +55,7 @@ def measure(nodes: int, workloads: int, sliced: float, seconds: float) -> dict[s
     snapshot = snapshot_of(objects(nodes, workloads, sliced))
     return {
         "pending": sum(not pod.spec.node_name for pod in snapshot.pods),
-        **raw(contest(snapshot, seconds)),
+        **raw(contest(snapshot, seconds, ("ours", "greedy"))),
     }
 
 

@@ -81,6 +81,8 @@ class _Adapter:
             else:
                 gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
                 self._translation.edit(pod, scheduling_gates=gates)
+        if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
+            self._translation.hold(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
         keys = partial(self._flavors.keys, choices, pods)
         same_flavor = tuple(key for choice in choices for key in self._flavors.restrict(choice, pods))
         gang.required, gang.preferred = same_flavor + keys(request.required), keys(request.preferred)

@@ -8,6 +8,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from ...models.errors import InputError
+from ...models.kubernetes.admission import PriorityClasses
 from ...models.kubernetes.annotations import NON_PREEMPTIBLE
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.meta import KubeObject, ObjectMeta
@@ -62,12 +63,15 @@ class Translation:
 
     Attributes
     ----------
+    pods : list of Pod
+        The pods that are neither finished nor being deleted, without the edits.
     schedulers : set of str
         The scheduler names of translated pods.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
+        self.pods = _live(snapshot)
         self.schedulers: set[str] = set()
         self._edited: dict[str, Pod] = {}
         self._groups: list[PodGroup | CompositePodGroup] = []
@@ -77,11 +81,6 @@ class Translation:
     def objects(self, model: type[_Object]) -> dict[str, _Object]:
         """Return the custom resources of a kind by key."""
         return {item.key: item for item in self.snapshot.custom_resources if isinstance(item, model)}
-
-    @property
-    def pods(self) -> list[Pod]:
-        """The pods that are neither finished nor being deleted."""
-        return [pod for pod in self.snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
 
     def naming(self, *keys: str) -> defaultdict[str, list[Pod]]:
         """Return pods by the key of the object that one of these annotations or labels names."""
@@ -127,8 +126,14 @@ class Translation:
                     taken, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
                 )
                 pods.append(from_template(owner, template, name, labels, marks))
+        classes = PriorityClasses(self.snapshot.priority_classes)
+        for k, pod in enumerate(pods):  # one queued job must not keep a whole cluster from loading
+            if (unknown := pod.spec.priority_class_name) and not classes.get(unknown) and pod.spec.priority is None:
+                self.note(f"the input lacks PriorityClass {unknown}; using priority 0", [pod])
+                pods[k] = with_spec(pod, priority=0)
         snapshot, rejections = with_new_pods(self.snapshot, pods)
         self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
+        self.pods = _live(snapshot)
 
     def current(self, pod: Pod) -> Pod:
         """Return a pod with the edits so far."""
@@ -159,6 +164,8 @@ class Translation:
             if not pod.spec.node_name:
                 self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, _HELD))))
                 self.note(f"left pending: {reason}", [pod])
+            else:
+                self.note(f"running, with gang rules not fully modelled: {reason}", [pod])
 
     def all_of(self, name: str, children: Sequence[Gang]) -> Gang:
         """Return a gang that needs every child with a minimum; the others wait until those run."""
@@ -236,6 +243,10 @@ class Translation:
             ),
             notes=tuple(dict.fromkeys((*snapshot.notes, *notes))),
         )
+
+
+def _live(snapshot: Snapshot) -> list[Pod]:
+    return [pod for pod in snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
 
 
 def _free(taken: set[str], namespace: str, names: Iterable[str]) -> str:

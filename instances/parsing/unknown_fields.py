@@ -24,6 +24,7 @@ _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom res
 _EARLIER: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
 # What these hold is another kind for each plugin.
 _OPEN: Final = frozenset((("PluginConfig", "args"),))
+_MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not worth checking
 _INDEX: Final = re.compile(r"\[[^]]*\]")
 
 
@@ -94,7 +95,7 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
                 near = shape.nearest(name)
                 if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
                     yield Unknown(f"{path}{name}", near)
-        nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts)
+        nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts and name != _MOUNTS)
         if shape.known.issuperset(names):
             shape.checked[names] = nested
     for name, part in nested:

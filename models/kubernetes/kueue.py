@@ -54,12 +54,6 @@ class TopologyRequest(CustomPart):
     pod_set_slice_size: Size | None = None
     podset_slice_required_topology_constraints: tuple[SliceLayer, ...] = Field(default=(), max_length=3)
 
-    @model_validator(mode="after")
-    def _has_slice_size(self) -> Self:
-        if self.pod_set_slice_required_topology and not self.layers:
-            raise ValueError("a slice topology requires a slice size")
-        return self
-
     @property
     def layers(self) -> tuple[SliceLayer, ...]:
         """The slice layers, outermost first."""

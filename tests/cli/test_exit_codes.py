@@ -98,8 +98,8 @@ def test_a_bug_leaves_its_dump(monkeypatch, tmp_path):
         (["solve", "--now", "yesterday"], "'yesterday' is not a time such as 2026-05-04T08:00:00Z"),
         (["compare", "--fail-on-regression", "no-such-file.json"], "does not exist"),
         (
-            ["solve", "--kube-version", "1.35"],
-            "--kube-version: '1.35' is not a release that is known; known are",
+            ["solve", "--kube-version", "1.20"],
+            "--kube-version: '1.20' is not a release that is known; known are",
         ),
         (["compare", "--against", "next"], "--against: 'next' is not a release that is known; known are"),
         (["compare", "--against", "1.36"], "--against takes another release than --kube-version 1.36"),

@@ -120,6 +120,9 @@ CASES = {
     "kueue: slices that waste cores": ([sliced(6, 2, required=BLOCK)], 0),
     "kueue: slice layers": ([layered(4)], 4),
     "kueue: slice layers, too large": ([layered(8)], 0),
+    "kueue: PriorityClass missing": ([workload(pod_set(2) | {"template": template(priorityClassName="gone")})], 2),
+    "kueue: a single pod needs no slice size": ([sliced(1, None)], 1),
+    "kueue: slice size missing": ([sliced(2, None)], 0),
     "kueue: inactive": ([workload(pod_set(1), active=False)], 0),
     "kueue: unknown level": ([workload(pod_set(1, preferred="acme.io/row"))], 0),
     "kueue: suspended Job": ([job(3, {"podset-required-topology": RACK})], 3),
@@ -213,6 +216,12 @@ def test_fit_copies_the_whole_gang(tmp_path, gang, copies):
 def test_fit_copies_a_gang_of_the_cluster():
     snapshot = snapshot_of([*nodes(a1x=5, b1x=9), *queue(), layered(4)])
     assert kubestow.fit(snapshot, "job/acme", workers=1).to_dict()["optimal"]["copies"] == 2
+
+
+def test_given_placements_match_slices_in_index_order():
+    snapshot = snapshot_of([*NODES, *queue(), sliced(4, 2)])
+    given = {f"default/acme-{k}": node for k, node in enumerate(("a1x", "a1x", "a2x", "a2x"))}
+    assert kubestow.compare(snapshot, placements=given, workers=1).given.placed == given
 
 
 def test_why_names_the_level():
