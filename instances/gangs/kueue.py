@@ -29,6 +29,11 @@ def translate(translation: Translation) -> None:
             translation.note("not modelled: Kueue Workload priorities; the pods' priorities apply", pods)
 
 
+def _index_order(pod: Pod) -> list[tuple[int, str]]:
+    """Sort job-2 before job-10: Kueue fills slices by pod index."""
+    return [(len(part), part) for part in pod.name.split("-")]
+
+
 class _Adapter:
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
@@ -100,7 +105,7 @@ class _Adapter:
             return tuple(labels[key] for key in keys) if labels.keys() >= set(keys) else ()
 
         domains = grouped(gang.pods, domain)
-        free = iter(domains.pop((), []))
+        free = iter(sorted(domains.pop((), []), key=_index_order))
         slices = [pods[k : k + size] for pods in domains.values() for k in range(0, len(pods), size)]
         for pods in slices:
             pods.extend(islice(free, size - len(pods)))

@@ -128,7 +128,11 @@ class Translation:
                 pods.append(from_template(owner, template, name, labels, marks))
         classes = PriorityClasses(self.snapshot.priority_classes)
         for k, pod in enumerate(pods):  # one queued job must not keep a whole cluster from loading
-            if (unknown := pod.spec.priority_class_name) and not classes.get(unknown) and pod.spec.priority is None:
+            if (
+                (unknown := pod.spec.priority_class_name)
+                and not classes.get(unknown)
+                and pod.spec.priority is None
+            ):
                 self.note(f"the input lacks PriorityClass {unknown}; using priority 0", [pod])
                 pods[k] = with_spec(pod, priority=0)
         snapshot, rejections = with_new_pods(self.snapshot, pods)

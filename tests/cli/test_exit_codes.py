@@ -102,7 +102,10 @@ def test_a_bug_leaves_its_dump(monkeypatch, tmp_path):
             "--kube-version: '1.20' is not a release that is known; known are",
         ),
         (["compare", "--against", "next"], "--against: 'next' is not a release that is known; known are"),
-        (["compare", "--against", "1.36"], "--against takes another release than --kube-version 1.36"),
+        (
+            ["compare", "--kube-version", "1.36", "--against", "1.36"],
+            "--against takes another release than --kube-version 1.36",
+        ),
         (
             ["compare", "--against", "1.34", "--fail-on-regression", __file__],
             "--against and --fail-on-regression do not go together",

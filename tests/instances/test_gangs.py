@@ -120,7 +120,10 @@ CASES = {
     "kueue: slices that waste cores": ([sliced(6, 2, required=BLOCK)], 0),
     "kueue: slice layers": ([layered(4)], 4),
     "kueue: slice layers, too large": ([layered(8)], 0),
-    "kueue: PriorityClass missing": ([workload(pod_set(2) | {"template": template(priorityClassName="gone")})], 2),
+    "kueue: PriorityClass missing": (
+        [workload(pod_set(2) | {"template": template(priorityClassName="gone")})],
+        2,
+    ),
     "kueue: a single pod needs no slice size": ([sliced(1, None)], 1),
     "kueue: slice size missing": ([sliced(2, None)], 0),
     "kueue: inactive": ([workload(pod_set(1), active=False)], 0),
