@@ -446,6 +446,21 @@ instances:
     - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.1.0"}
+  "kueue-free-a-rack":
+    input: sha256:a3553e8ed0887e864c1f3b615d82c0aba3f3459c1e25eef04f0bf3b6acd04d84
+    rules: "kube-scheduler 1.36"
+    greedy:
+    - {tier: "scheduled[priority=0]", sense: max, value: 0, by: "0.2.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "fallback", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
+    optimal:
+    - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.2.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.2.0"}
+    - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.2.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.2.0"}
+    - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.2.0"}
   "min-domains-five-nodes":
     input: sha256:1a99fa493625933abdfc04ba86b5a3559fc5d3f3d5214b811b15d21cfb062cba
     rules: "kube-scheduler 1.36"
