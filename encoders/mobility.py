@@ -66,6 +66,9 @@ class Mobility:
         found: dict[int, Hashable] = {
             self.successors[i]: i if i in unique else jobs[i] for i in {*jobs, *unique}
         }
+        for k, quota in enumerate(rules.allowances.quotas):
+            for i, amount in quota.growth.items():
+                found[self.successors[i]] = found.get(self.successors[i]), k, amount
         return found | {i: i for i in rules.nominees}
 
     @property

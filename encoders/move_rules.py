@@ -1,4 +1,4 @@
-"""The move rules that constrain the end state: Job retries, pods that move together, nominations."""
+"""The move rules that constrain the end state: Job retries, quotas, pods that move together, nominations."""
 
 from __future__ import annotations
 
@@ -26,6 +26,10 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
     for limit in mobility.retry_limits:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
+    for quota, growth, free in rules.allowances.quotas:
+        one_each = {victim_of[i].index: i for i in growth}.values()
+        added = ctx.evicted([victim_of[i] for i in one_each]).weighted([growth[i] for i in one_each])
+        ctx.at_most(added, free, name=f"quota[{quota}]")
     for pods in rules.wholes:
         moves = ctx.model.new_bool_var(f"whole[{pods[0]}]")
         for i in pods:

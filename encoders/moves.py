@@ -178,6 +178,8 @@ def ties(problem: Problem) -> Iterator[Tie]:
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     for pods in (*problem.mobility.rules.sharers, *(limit.pods for limit in problem.mobility.retry_limits)):
         yield Tie((), [victim_of[i] for i in pods])
+    for quota in problem.mobility.rules.allowances.quotas:
+        yield Tie((), [victim_of[i] for i in quota.growth])
     if problem.mobility.most is not None:
         yield Tie((), problem.victims)
 

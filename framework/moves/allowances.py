@@ -1,4 +1,4 @@
-"""How many more evictions PodDisruptionBudgets and Jobs allow, derived from a state alone."""
+"""How many more evictions PodDisruptionBudgets, Jobs and quotas allow, derived from a state alone."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ from ...models.lifecycle.owners import Owners
 from ..rules.eviction_budgets import EvictionBudget, covering, eviction_budgets
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
+    from ...models.lifecycle.quotas import QuotaLimit
     from ..index.cluster import Cluster
     from ..state.state import State
     from ..vocabulary.arrays import Ints
@@ -33,7 +34,10 @@ class RetryLimit:
 class Allowances:
     """The budgets and Job retries of the pods in `replacement`. A bound replacement counts as healthy."""
 
-    def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
+    def __init__(
+        self, cluster: Cluster, replacement: Mapping[int, int], quotas: Sequence[QuotaLimit] = ()
+    ) -> None:
+        self.quotas = quotas
         self._cluster = cluster
         self.jobs: dict[str, RetryLimit] = {}
         self.job_of: dict[int, RetryLimit] = {}
@@ -65,12 +69,21 @@ class Allowances:
                 return budget
         return None
 
+    def refusing_quota(self, state: State, pod: int) -> str | None:
+        """Return the quota that has no capacity left for a pod's larger replacement."""
+        for quota, growth, free in self.quotas:
+            if pod in growth:
+                evicted = (i for i in growth if i == pod or state.node_of[i] < 0 or state.terminating[i])
+                if sum(growth[i] for i in evicted) > free:
+                    return quota
+        return None
+
     def permit(self, state: State, pod: int) -> bool:
         """Whether a pod may be evicted now. Only the replay counts repeated evictions against a Job."""
         limit = self.job_of.get(pod)
         if limit and pod in limit.pods and len(limit.pods) - _alive(state, limit.pods) >= limit.retries:
             return False
-        return self.refusing_budget(state, pod) is None
+        return self.refusing_budget(state, pod) is None and self.refusing_quota(state, pod) is None
 
     def batch(self, state: State, pods: Iterable[int]) -> list[int]:
         """Return the pods that may be evicted together now, preferring the first."""
@@ -78,7 +91,7 @@ class Allowances:
         for pod in pods:
             if self.permit(state, pod):
                 batch.append(pod)
-                if pod in self.job_of or covering(self._cluster, pod):
+                if self.quotas or pod in self.job_of or covering(self._cluster, pod):
                     state.mark(pod)
                     marked.append(pod)
         for pod in marked:

@@ -16,8 +16,9 @@ from .allowances import Allowances
 from .drain_spread import DrainSpread
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from ...models.lifecycle.quotas import QuotaLimit
     from ..index.cluster import Cluster
     from ..state.state import State
     from ..vocabulary.arrays import Bools, Ints
@@ -44,9 +45,10 @@ class MoveRules:
         replacement: Mapping[int, int],
         wholes: Iterable[tuple[int, ...]] = (),
         spread: DrainSpread | None = None,
+        quotas: Sequence[QuotaLimit] = (),
     ) -> None:
         self.cluster, self.replacement = cluster, replacement
-        self.allowances = Allowances(cluster, replacement)
+        self.allowances = Allowances(cluster, replacement, quotas)
         self.spread = spread or DrainSpread(cluster)
         self.sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
         self.wholes = [pods for pods in wholes if pods[0] in replacement]

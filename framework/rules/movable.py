@@ -26,6 +26,7 @@ from .shared_volumes import merged_sets, volume_sharers
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Mapping
 
+    from ...models.lifecycle.quotas import QuotaLimit
     from ...models.moves import MoveOptions
     from ..index.cluster import Cluster
 
@@ -45,6 +46,7 @@ Stays = Literal[
     "names-node",
     "fails-job",
     "not-admitted",
+    "exceeds-quota",
     "shared-volume",
 ]
 """Why a running pod may not move."""
@@ -68,6 +70,7 @@ WORDS: Final[Mapping[Stays, str]] = {
     "names-node": "its controller's template sets nodeName",
     "fails-job": "the evictions would fail its Job (backoffLimit or podFailurePolicy)",
     "not-admitted": "a LimitRange or ResourceQuota would reject its replacement",
+    "exceeds-quota": "the replacements are larger and together exceed a ResourceQuota",
     "shared-volume": "it shares a ReadWriteOnce volume with a pod that stays",
 }
 """Each reason, said of the pod."""
@@ -108,7 +111,7 @@ def movable(
     among : container of int, optional
         The pods that the caller considers moving; all by default.
     all_move : bool
-        Whether all of them are evicted, so that their Jobs must survive that.
+        Whether all of them are evicted, so that their Jobs and quotas must allow that.
     whole_groups : bool
         Whether the caller can move a group with disruptionMode `all` as one.
     """
@@ -123,6 +126,8 @@ def movable(
     if all_move:
         failing = failing_jobs(_factory(cluster).owners, (cluster.pods[i].pod for i in moving))
         keep((cluster.pod_index[key] for key in failing), "fails-job")
+        for limit in quota_limits(cluster, moving):
+            keep(limit.growth, "exceeds-quota")
     sharers, wholes = volume_sharers(cluster), [group.unit for group in units(cluster)]
     in_whole = {i for pods in wholes for i in pods}
     keep((i for i in in_whole if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
@@ -134,6 +139,16 @@ def movable(
         tuple(i for i, reason in reasons.items() if reason is None),
         {i: reason for i, reason in reasons.items() if reason is not None},
     )
+
+
+def quota_limits(cluster: Cluster, moved: Iterable[int]) -> list[QuotaLimit]:
+    """Return the quotas that the replacements of some running pods would exceed together."""
+    namespaces = {quota.namespace for quota in cluster.snapshot.resource_quotas}
+    pods = {i: cluster.pods[i].pod for i in moved if cluster.pods[i].namespace in namespaces}
+    if not pods:
+        return []
+    factory = _factory(cluster)
+    return list(factory.quotas.limits({i: (pod, factory.replacement(pod)) for i, pod in pods.items()}))
 
 
 def _factory(cluster: Cluster) -> PodFactory:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import sys
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from fractions import Fraction
 from itertools import product
-from typing import Final
+from math import gcd, lcm
+from typing import Final, NamedTuple
 
 from ..kubernetes.admission_policies import ResourceQuota, ScopeRequirement
 from ..kubernetes.annotations import IS_DEFAULT_CLASS
@@ -23,6 +24,17 @@ from ..snapshot import Snapshot
 from .limit_ranges import pod_resources
 
 _COMPUTE: Final = ("cpu", "memory")
+
+
+class QuotaLimit(NamedTuple):
+    """A quota's resource that cannot take all replacements, in whole units.
+
+    `growth` is what each larger replacement adds. `free` includes what all smaller replacements release.
+    """
+
+    quota: str
+    growth: dict[int, int]
+    free: int
 
 
 class Quotas:
@@ -73,6 +85,23 @@ class Quotas:
             for (key, name, hard), amount in needed.items()
         )
         return min(counts, default=(sys.maxsize, ""))
+
+    def limits(self, replaced: Mapping[int, tuple[Pod, Pod]]) -> Iterator[QuotaLimit]:
+        """Yield the limits that numbered pairs of a pod and its replacement exceed together."""
+        changes: dict[tuple[str, str, Fraction], dict[int, Fraction]] = defaultdict(dict)
+        for i, pair in replaced.items():
+            for sign, pod in zip((-1, 1), pair, strict=True):
+                for quota in self._matching(pod):
+                    for name, amount in _pod_usage(pod):
+                        if name in quota.spec.hard:
+                            change = changes[quota.key, name, quota.spec.hard[name]]
+                            change[i] = change.get(i, Fraction(0)) + sign * amount
+        for (key, name, hard), change in changes.items():
+            growth = {i: amount for i, amount in change.items() if amount > 0}
+            free = max(hard - self._used[key][name] - sum(x for x in change.values() if x < 0), Fraction(0))
+            if sum(amounts := growth.values()) > free:
+                unit = Fraction(gcd(*(x.numerator for x in amounts)), lcm(*(x.denominator for x in amounts)))
+                yield QuotaLimit(key, {i: amount // unit for i, amount in growth.items()}, free // unit)
 
     def updated(self) -> tuple[ResourceQuota, ...]:
         """Return the quotas with their current usage."""

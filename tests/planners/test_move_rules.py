@@ -62,6 +62,12 @@ def linked_gang(zones):
 
 
 GANG = replicas("ab", cpu="3", template=MEMBER)
+TIMED = {"scopes": ["Terminating"]}  # leaves out the anchors
+GROWING = [
+    workload("Job", "web", "1", {"activeDeadlineSeconds": 9}),
+    pod("p", "a", "Job/web", "500m", activeDeadlineSeconds=9),
+    pod("q", "b", "Job/web", "750m", activeDeadlineSeconds=9),
+]
 CASES = {
     "Pending ignores budgets": ([STUCK, budget(minAvailable=1)], True),
     "unready does not": ([UNREADY, budget(minAvailable=1)], False),
@@ -82,6 +88,8 @@ CASES = {
     "template is smaller": ([workload("ReplicaSet", "web"), pod("p", "a", "ReplicaSet/web", "4")], True),
     "quota is full": ([*replicas("ab"), quota({"pods": "4"})], True),
     "quota is exceeded": ([*replicas("ab"), quota({"pods": "3"})], False),
+    "quota takes both larger replacements": ([*GROWING, quota({"cpu": "2"}, **TIMED)], True),
+    "quota takes either, not both": ([*GROWING, quota({"cpu": "1900m"}, **TIMED)], False),
     "shared disk": ([*disk(), *replicas("aa", template=USES_DISK)], True),
     "shared disk, no node for both": ([*disk(), *replicas("aa", cpu="2", template=USES_DISK)], False),
     "shared disk, one at a time": (

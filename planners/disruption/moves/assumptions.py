@@ -46,7 +46,7 @@ def of_moves(
         "Jobs that the input lacks survive the evictions": workloads_of(
             pod for pod in pods if owner_key(pod)[0] == "Job" and not owners.of(pod)
         ),
-        "replacements that each fit a quota also fit it together": (
+        "smaller replacements release quota before larger ones need it, and no other pod takes it": (
             quota.key for quota in snapshot.resource_quotas if quota.namespace in namespaces
         ),
         "nominated pods keep their reservation": (cluster.pods[i].key for i in moving.rules.nominees),

@@ -11,7 +11,7 @@ from ....framework.build import build_cluster
 from ....framework.moves.drain_spread import DrainSpread
 from ....framework.moves.rules import MoveRules
 from ....framework.rules.eviction_units import units
-from ....framework.rules.movable import Movable, movable
+from ....framework.rules.movable import Movable, movable, quota_limits
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.recreated import with_replacements
 from ....models.progress import ProgressListener, unwatched
@@ -101,4 +101,7 @@ def moving_in(
     spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
     if spread.strict:
         cluster = build_cluster(spread.softened(cluster.snapshot), watch, like=cluster)
-    return Moving.of(MoveRules(cluster, replacement, (group.unit for group in units(before)), spread), found)
+    wholes = (group.unit for group in units(before))
+    return Moving.of(
+        MoveRules(cluster, replacement, wholes, spread, quota_limits(before, replacement)), found
+    )

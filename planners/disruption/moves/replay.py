@@ -194,6 +194,8 @@ class _Run:
         self._below_quorum = frozenset()
         if budget := self._rules.allowances.refusing_budget(self.state, pod):
             return f"marks {key} while budget {budget.key}, which allows {budget.allowed}, has none left"
+        if quota := self._rules.allowances.refusing_quota(self.state, pod):
+            return f"marks {key}, whose replacement exceeds ResourceQuota {quota}"
         if limit := self._rules.allowances.job_of.get(pod):
             self._failures[limit.job] += 1
             if self._failures[limit.job] > limit.retries:

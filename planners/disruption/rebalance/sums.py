@@ -161,6 +161,9 @@ class MoveSums(Sums):
         for limit in mobility.retry_limits:
             homes = problem.state.node_of[limit.pods].tolist()
             self.model.add(sum(self.free[n] for n in homes if n in self.free) <= limit.retries)
+        for quota in mobility.rules.allowances.quotas:
+            added = ((int(problem.state.node_of[i]), amount) for i, amount in quota.growth.items())
+            self.model.add(sum(amount * self.free[n] for n, amount in added if n in self.free) <= quota.free)
         room = self.room
         for inside, load in self._sets():
             for free, taken in zip(room, load, strict=True):
