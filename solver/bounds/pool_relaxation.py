@@ -6,6 +6,7 @@ each group in each pool. Rows state:
 
 - the capacities (`solver.bounds.capacities`) summed over a pool, and cuts for large pods (`rounding_cuts`);
 - PodDisruptionBudgets and the limits on evictions;
+- the quorum of a gang within each domain that it uses;
 - one pod for each domain of a self-anti-affinity term;
 - the necessary condition of topology spread (`encoders.topology_spread`), without its enforcement literal.
 
@@ -22,10 +23,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...encoders.eviction import breakable
+from ...encoders.pod_groups import classes_of
 from ...encoders.topology_spread import spread_groups
 from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import matches_incoming, required_anti_affinity
-from ...framework.rules.groups import group_of
+from ...framework.rules.groups import group_of, groups
 from ...framework.rules.spread import hard_constraints
 from ...framework.vocabulary import names
 from ...models import tiers
@@ -39,11 +41,15 @@ if TYPE_CHECKING:
     from ...encoders.problem import PodClass, Problem, VictimClass
     from ...encoders.topology_spread import SpreadGroup
     from ...framework.index.affinity import AffinityTerm
+    from ...framework.index.cluster import Cluster
+    from ...framework.rules.groups import Group
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..deadline import Deadline
     from .safe_bounds import Floats
 
 _MOST_POOLS: Final = 32
+_MOST_GANG_POOLS: Final = 200
+_MOST_VARIABLES: Final = 16_000
 _CUT_ROUNDS: Final = 6
 # Rounds times variables beyond which a round of cuts that gains nothing is the last.
 _FEW: Final = 6_000
@@ -73,6 +79,25 @@ def node_pools(problem: Problem) -> Ints:
     return pools
 
 
+def _by_gang_domains(problem: Problem, pools: Ints) -> Ints:
+    """Split pools by the domains of pending gangs, as far as the relaxation stays small."""
+    cluster = problem.cluster
+    keys = {key for c in problem.classes if (g := group_of(cluster, c.pod)) for key in g.topology_keys}
+    for key in sorted(keys, key=lambda key: (cluster.domains(key).size, key)):
+        finer = np.unique(pools * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True)[1]
+        if finer.max(initial=0) < min(_MOST_GANG_POOLS, _MOST_VARIABLES // len(problem.classes)):
+            pools = finer.astype(np.int64)
+    return pools
+
+
+def joint_domains(cluster: Cluster, group: Group) -> Ints:
+    """Number the nodes so that those that agree in all of a group's topology keys are equal."""
+    labels = np.zeros(cluster.n_nodes, dtype=np.int64)
+    for key in group.topology_keys:
+        labels = np.unique(labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True)[1]
+    return labels
+
+
 def _stranded(problem: Problem) -> Bools:
     """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
@@ -87,7 +112,8 @@ class PoolRelaxation:
     def __init__(self, problem: Problem) -> None:
         self._problem = problem
         self._program = IntegerProgram()
-        self._pools = node_pools(problem)
+        self._pools = _by_gang_domains(problem, node_pools(problem))
+        self._every = range(int(self._pools.max(initial=0)) + 1)
         self._costs: dict[str, Counter[int]] = defaultdict(Counter)
         self._placed = [self._add_class(cls) for cls in problem.classes]
         self._groups: dict[int, list[VictimClass]] = {}
@@ -95,6 +121,7 @@ class PoolRelaxation:
         self._add_victims()
         self._add_weights()
         self._add_anti_affinity()
+        self._add_gang_domains()
         for group in spread_groups(problem, hard_constraints):
             self._add_spread(group)
         self._cuts = RoundingCuts(problem, self._pools, self._placed, self._evicted)
@@ -161,12 +188,10 @@ class PoolRelaxation:
         classes, weights = self._problem.classes, weights_of(self._problem.cluster)
         for cls in classes:
             if weight := weights.of_pod.get(cls.pod):
-                self._costs[tiers.weight(cls.priority)].update(
-                    self._count([cls], range(_MOST_POOLS), -weight)
-                )
+                self._costs[tiers.weight(cls.priority)].update(self._count([cls], self._every, -weight))
         for gang in weights.gangs:
             started = self._program.variable(1)
-            placed = self._count((c for c in classes if c.pod in gang.members), range(_MOST_POOLS), -1)
+            placed = self._count((c for c in classes if c.pod in gang.members), self._every, -1)
             self._program.rows.append(Row({started: gang.needed, **placed}, 0))
             self._costs[gang.tier][started] = -1
 
@@ -174,15 +199,15 @@ class PoolRelaxation:
         problem, program = self._problem, self._program
         binding = {budget.index for budget, _ in breakable(problem)}
         spread = {v.index for g in spread_groups(problem, hard_constraints) for v in g.matching.victims}
-        groups: dict[Hashable, dict[int, list[VictimClass]]] = {}
+        equivalent: dict[Hashable, dict[int, list[VictimClass]]] = {}
         for v, release in zip(problem.victims, capacities_of(problem).release.tolist(), strict=True):
             labels = problem.cluster.pods[v.pod].label_cls if v.index in spread else None
             key = (tuple(b for b in v.charges if b in binding), v.priority, v.guard, v.free, labels, *release)
-            groups.setdefault(key, {}).setdefault(int(self._pools[v.node]), []).append(v)
+            equivalent.setdefault(key, {}).setdefault(int(self._pools[v.node]), []).append(v)
         drawn: dict[int, dict[int, int]] = defaultdict(dict)
         evictions: dict[int, int] = {}
         violations: dict[int, int] = {}
-        for by_pool in groups.values():
+        for by_pool in equivalent.values():
             evicted = dict.fromkeys(map(self._add_group, by_pool.values()), 1)
             v = next(iter(by_pool.values()))[0]
             level, breaking = problem.belongs_to(v.priority), problem.belongs_to(v.priority, v.guard)
@@ -215,6 +240,19 @@ class PoolRelaxation:
         wanted = set(pools)
         return {x: sign for c in classes for p, x in self._placed[c.index].items() if p in wanted}
 
+    def _add_gang_domains(self) -> None:
+        """A gang that uses a pool has its quorum in that domain, so a small pool holds only a share of it."""
+        cluster = self._problem.cluster
+        for group in groups(cluster):
+            needed = group.quorum - len(group.running)
+            if needed <= 1 or not group.topology_keys:
+                continue
+            classes, ids = classes_of(self._problem, group), joint_domains(cluster, group)
+            for pool, x in (pair for cls in classes for pair in self._placed[cls.index].items()):
+                if (most := self._program.upper[x]) < needed:
+                    near = self._pools[np.isin(ids, ids[self._pools == pool])].tolist()
+                    self._program.rows.append(Row(self._count(classes, near, -most) | {x: needed - most}, 0))
+
     def _add_anti_affinity(self) -> None:
         problem, cluster = self._problem, self._problem.cluster
         carriers: dict[AffinityTerm, list[PodClass]] = defaultdict(list)
@@ -229,7 +267,7 @@ class PoolRelaxation:
             usable = np.logical_or.reduce([c.mask for c in classes]) & ~np.isin(ids, ids[matching.fixed > 0])
             vacant = usable & ~np.isin(ids, ids[[v.node for v in matching.victims]])
             evicted = {int(self._evicted[v.index]): -1 for v in matching.victims}
-            for pools in (range(_MOST_POOLS), *([p] for p in np.unique(self._pools[usable]).tolist())):
+            for pools in (self._every, *([p] for p in np.unique(self._pools[usable]).tolist())):
                 here, placed = np.isin(self._pools, pools), self._count(classes, pools)
                 if len(np.unique(ids[vacant & here])) < sum(c.size for c in classes):
                     self._program.rows.append(Row(placed, len(np.unique(ids[usable & here]))))
@@ -254,7 +292,7 @@ class PoolRelaxation:
         reachable = by_domain(np.sum([c.limit for c in group.matching.classes], axis=0))
         least, most = (0, 0) if group.counts_from_zero else (running.min(), (running + reachable).min())
         space = np.clip(most + skew - by_domain(group.matching.fixed), 0, reachable)
-        self._program.rows.append(Row(self._count(carriers, range(_MOST_POOLS)), int(space.sum())))
+        self._program.rows.append(Row(self._count(carriers, self._every), int(space.sum())))
         if len(domains) > _MOST_POOLS:
             return
         rise = self._program.variable(int(most - least))  # of the global minimum

@@ -15,6 +15,7 @@ from ...framework.rules.groups import groups
 from ...framework.rules.spread import hard_constraints
 from ...models import tiers
 from ..bounds.capacities import capacities_of
+from ..bounds.pool_relaxation import joint_domains
 from .coupling import rules_by_pod
 from .items import NO_PRIORITY, OUT, TIER_BITS, Budget, Gang, Item, Region
 from .layout import BitField, Layout
@@ -193,9 +194,5 @@ class _Builder:
             item.region = self._region(mask)
             item.pinned |= not item.region.nodes
             usable |= mask
-        labels = np.zeros(cluster.n_nodes, dtype=np.int64)
-        for key in group.topology_keys:
-            labels = np.unique(
-                labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True
-            )[1]
+        labels = joint_domains(cluster, group)
         return [self._region(usable & (labels == label)) for label in np.unique(labels[usable])]

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from .items import OUT
+from .regrouping import insert_best
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -96,9 +98,10 @@ def pack(
             chosen.append(item)
     random.shuffle(chosen)
     chosen.sort(key=lambda item: -item.size / len(item.region.nodes))
-    for gang in dict.fromkeys(item.gang for item in chosen if item.gang):
-        regions = sorted(gang.regions, key=lambda region: sum(layout.slack[n] for n in region.nodes))
-        any(chains.insert_gang(gang, region) for region in regions)
+    gangs = [g for g, n in Counter(item.gang for item in chosen if item.gang).items() if n >= g.quorum]
+    for gang in sorted(gangs, key=lambda g: (-len(g.regions), -len(g.members) * g.members[0].size)):
+        if not deadline.expired:
+            insert_best(layout, chains, gang, gang.regions)
     _spread_out(layout, capacities, [item for item in chosen if not item.gang], random, deadline)
     layout.commit()
     return [item for item in chosen if item.node == OUT and not item.gang and item.units]

@@ -12,6 +12,7 @@ from ..work import MOVE, charge
 from .construction import repair
 from .items import OUT, TIER_BITS
 from .moves import Chains, by_size
+from .regrouping import regroup
 from .repacking import Repacker
 
 if TYPE_CHECKING:
@@ -29,6 +30,8 @@ _WAITING: Final = 6
 _REARRANGE: Final = 0.7
 _REPACK: Final = 0.5
 _EXCHANGE: Final = 0.15
+# Share of the moves of a gang that ruin and recreate.
+_REGROUP: Final = 0.4
 # A move may scatter this much slack, relative to the squared size of the moved item.
 _NOISE: Final = 0.1
 
@@ -155,10 +158,14 @@ class Descent:
             peers = [i for i in drawn if i.node != OUT and not i.pinned and i.marginal_cost() <= gain]
             sacrifice = max(peers, key=by_size, default=None)
         before = layout.cost >> shift
-        keep = chains.move(item, sacrifice) and layout.cost >> shift <= before
+        if item.gang and item.home == OUT and sacrifice is None and self._random() < _REGROUP:
+            regroup(layout, chains, item.gang)
+            keep = layout.cost >> shift <= before
+        else:
+            keep = chains.move(item, sacrifice) and layout.cost >> shift <= before
         if keep and layout.cost >> shift == before:
             slack = layout.slack
-            gathered = sum([slack[n] * slack[n] - old * old for n, old in layout.touched.items()])
+            gathered = sum([slack[n] ** 2 - old**2 for n, old in layout.touched.items()])
             keep = gathered >= -_NOISE * item.size**2 * self._random() ** 4
         if not (keep and layout.consistent(vacant_nodes=shift > 0)):
             layout.undo()

@@ -59,6 +59,7 @@ ACQUAINTED = {
     ("solver.bounds.summed", "encoders.eviction"): "the same budgets and tiers, summed over the nodes",
     ("solver.bounds.pool_relaxation", "encoders.eviction"): "the budgets that can bind",
     ("solver.bounds.pool_relaxation", "encoders.topology_spread"): "the same groups of carriers",
+    ("solver.bounds.pool_relaxation", "encoders.pod_groups"): "the classes of a group",
     ("solver.local.building", "encoders.eviction"): "the budgets that can bind",
     ("solver.local.coupling", "encoders.topology_spread"): "the same groups of carriers",
     ("solver.departures.kinds", "encoders.eviction"): "which victims may exceed their budgets",

@@ -81,3 +81,9 @@ def test_neighbourhoods_ignore_a_topology_key_that_no_usable_node_has():
     state = state_of(*racks, *gang, *(node(f"n{k}") for k in range(8)), pod("web").req(cpu="1"))
     operators = Neighbourhoods(state.model.variable_index, 0).operators
     assert [operator.name for operator in operators] == ["any", "scarce", "occupied"]
+
+
+def test_a_gang_that_no_domain_can_hold_is_bounded_by_zero():
+    gang = group("g", key("zone"), gang=3), pod("train").req(cpu="4").member("g").times(3)
+    state = state_of(*(node(f"n{k}", zone=str(k // 2)) for k in range(6)), *gang)
+    assert PoolRelaxation(state.problem).bound("scheduled[priority=0]", [], NEVER) == 0
