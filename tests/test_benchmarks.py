@@ -100,4 +100,4 @@ def test_an_unknown_name_is_2(benchmarks):
     command = [sys.executable, "-m", "benchmarks", "nothing"]
     refused = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert refused.returncode == 2
-    assert "no benchmark 'nothing'; there are baseline" in refused.stderr
+    assert "no benchmark 'nothing'; there are ablation, baseline" in refused.stderr

@@ -121,8 +121,8 @@ def solve(
     bounds: list[float] = []
     if early_bounds:
         solver.best_bound_callback = bounds.append
-    parameters = solver.parameters
     if work.metered():
+        parameters = solver.parameters
         limit = parameters.max_time_in_seconds / work.CP_SAT
         parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)
         parameters.max_time_in_seconds, parameters.num_workers = math.inf, 1

@@ -218,7 +218,7 @@ def test_every_option_of_the_search_has_its_type():
     from kubestow.api.search import TYPES
     from kubestow.solver.options import SolveOptions
 
-    assert list(TYPES) == [field.name for field in fields(SolveOptions)]
+    assert {*TYPES, "certify"} == {field.name for field in fields(SolveOptions)}  # operations set certify
 
 
 def test_the_same_name_in_two_namespaces_or_of_two_kinds_is_right():

@@ -26,6 +26,7 @@ FOUNDATION = {
     "family",
     "linear",
     "mobility",
+    "move_rules",
     "problem",
     "terms",
 }

@@ -24,7 +24,7 @@ ROUNDS = [
 @pytest.fixture
 def eager(monkeypatch):
     """Have every search begin with who leaves each node."""
-    search_with(monkeypatch, quick_share=0.0, small_model=0, departures=EAGER)
+    search_with(monkeypatch, quick_share=0.0, small_model=0, local_share=0, departures=EAGER)
 
 
 @pytest.mark.usefixtures("eager")

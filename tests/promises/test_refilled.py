@@ -28,7 +28,7 @@ ROUNDS = [
 @pytest.fixture
 def eager(monkeypatch):
     """Have every search begin with refill search."""
-    search_with(monkeypatch, quick_share=0.0, small_model=0, refill=EAGER)
+    search_with(monkeypatch, quick_share=0.0, small_model=0, local_share=0, refill=EAGER)
 
 
 @pytest.mark.usefixtures("eager")

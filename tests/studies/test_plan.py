@@ -232,7 +232,7 @@ WRONG = [
         "a field too many",
         "{instances: [rounds], seed: 3}",
         "study.yaml: seed: unknown field; known are kind, name, instances, schedulers, variants, seeds, "
-        "timeLimit, threads",
+        "timeLimit, workLimit, threads",
     ),
     (
         "a field too many of a source",

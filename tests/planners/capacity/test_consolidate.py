@@ -6,6 +6,7 @@ import pytest
 from support.builders import budget, cluster, node, pod
 from support.consolidation_rounds import best_costs, costs_of, tiny_consolidation
 from support.proof import OPTIONS
+from support.sweeps import few_or_all
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
@@ -200,8 +201,8 @@ def test_the_answer_is_that_of_the_exhaustive_search(seed):
 
 
 @pytest.mark.slow
-def test_so_it_is_in_two_hundred_rounds():
-    for seed in range(200):
+def test_so_it_is_in_many_rounds():
+    for seed in range(few_or_all(40, 200)):
         snapshot, catalogue = tiny_consolidation(seed)
         found = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
         assert costs_of(found.optimal) == best_costs(snapshot, catalogue), seed
