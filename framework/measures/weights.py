@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models import tiers
 from ...models.errors import InputError, KubestowError
+from ..dra.extended import class_by_resource
+from ..dra.index import device_index
+from ..dra.pod_claims import ClaimProblem, PodClaims
 from ..rules.groups import groups
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
+    from ...models.kubernetes.resource_api import DeviceRequest
     from ..index.cluster import Cluster
 
 MOST_WEIGHT: Final = 2**31 - 1
@@ -80,18 +85,56 @@ def _by_gang(cluster: Cluster) -> Weights:
 
 def _by_resource(cluster: Cluster, name: str) -> dict[int, int]:
     if name not in cluster.resource_index:
+        classes = [item.name for item in cluster.snapshot.device_classes]
+        if name in classes:
+            return _by_device_class(cluster, name)
         if any(name in node.status.allocatable for node in cluster.snapshot.nodes):
             return dict.fromkeys(cluster.pending, 0)
-        known = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources))
+        known = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
         raise KubestowError(f"weight by {name!r}: no such resource; choose one of {known}")
     unit = 2**20 if name in ("memory", "ephemeral-storage") or name.startswith("hugepages-") else 1
     return {i: -(-cluster.pods[i].request[cluster.resource_index[name]] // unit) for i in cluster.pending}
 
 
+def _by_device_class(cluster: Cluster, name: str) -> dict[int, int]:
+    """Count the devices of a class that each pod requests through claims and extended resources."""
+    served = class_by_resource(cluster.snapshot.device_classes)
+    columns = [r for resource, r in cluster.resource_index.items() if served.get(resource) == name]
+    found = {i: sum(cluster.pods[i].request[r] for r in columns) for i in cluster.pending}
+    if (index := device_index(cluster)) is None:
+        return found
+    claims = PodClaims(index.claims, {g.key: g for g in cluster.snapshot.pod_groups if index.grouped})
+    users = defaultdict(list)
+    for i in cluster.pending:
+        with suppress(ClaimProblem):  # such a pod is never placed
+            for claim in claims.of(cluster.pods[i].pod):
+                users[claim.key].append(i)
+    for key, pods in users.items():
+        for request in index.claims[key].spec.devices.requests:
+            count = _device_count(request, name)
+            if count is None or (count and len(pods) > 1):
+                cause = "the number of devices is not fixed" if count is None else "several pods share them"
+                problem = f"cannot weight by {name}: {cause}; weight by {_ANNOTATION}KEY instead"
+                raise InputError(cluster.snapshot.name, f"ResourceClaim {key}", "spec.devices", problem)
+            found[pods[0]] += count
+    return found
+
+
+def _device_count(request: DeviceRequest, name: str) -> int | None:
+    """Return how many devices of a class a request takes; None if the allocation decides that."""
+    if request.exactly and request.exactly.admin_access:
+        return 0
+    counts = {
+        0 if option.device_class_name != name else None if option.allocation_mode == "All" else option.count
+        for option in ((request.exactly,) if request.exactly else request.first_available)
+    }
+    return counts.pop() if len(counts) == 1 else None
+
+
 def _by_annotation(cluster: Cluster, key: str) -> dict[int, int]:
     if not any(key in pod.metadata.annotations for pod in cluster.snapshot.pods):
         raise KubestowError(
-            f"weight by annotation {key!r}: no pod has it; check the key, and use a kubectl dump"
+            f"weight by annotation {key!r}: no pod has it; check the key (snapshot files omit it)"
         )
     found = {}
     for i in cluster.pending:
