@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..instances.parsing.objects import first_few
+from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.lifecycle.daemons import is_daemon
 from ..models.lifecycle.owners import Owners, owner_key
 
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
     from ..models.inputs.changes import Changed
     from ..models.inputs.purchases import Catalogue
     from ..models.kubernetes.pod import Pod
+    from ..models.results.suggest import Suggestions
     from ..models.snapshot import Snapshot
 
 
@@ -116,3 +118,19 @@ def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
             if v.persistent_volume_claim and owner_key(pod)[0] != "StatefulSet"
         ),
     )
+
+
+def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterator[str]:
+    """Yield what the suggested changes, or the lack of any, assume."""
+    asked = [answer for answer in answers if answer.answer != "placed"]
+    if asked:
+        yield "no running pod moves, and pods go to the planned nodes, which kube-scheduler may not choose"
+    if len(asked) > 1:
+        yield "each suggestion is applied alone; two of them may need the same capacity"
+    steps = [step for answer in asked for found in answer.suggestions for step in found.steps]
+    yield from about(
+        "admission accepts the new requests or priority",
+        (step.object for step in steps if step.kind in (REQUEST, PRIORITY)),
+    )
+    if any(step.kind == ADD_NODE for step in steps):
+        yield from of_new_nodes(snapshot)

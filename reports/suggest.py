@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from .assumptions import assumptions_section
 from .layout import section
 from .words import count, listed
 
@@ -25,7 +26,7 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
     for number, answer in enumerate(document.answers):
         parts += [Text(""), Text("")] if number else []
         parts += _answer(document, answer)
-    return Group(*parts)
+    return Group(*parts, *assumptions_section(document.assumptions))
 
 
 def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:

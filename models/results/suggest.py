@@ -75,3 +75,4 @@ class SuggestDocument(DocumentModel):
     limits: Limits | None
     wall_seconds: float
     interrupted: bool
+    assumptions: tuple[str, ...] = ()

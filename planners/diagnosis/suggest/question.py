@@ -20,6 +20,7 @@ from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestio
 from ....solver.api import solve_round
 from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.document import limits_of
+from ...assumptions import of_suggestions
 from ..why.subjects import find_subject, group_subject
 from .kubectl import kubectl_lines
 from .menu import menu_of
@@ -98,6 +99,7 @@ def suggest(
         limits=limits_of(before.cluster),
         wall_seconds=round(waited + monotonic() - start, 3),
         interrupted=interrupted,
+        assumptions=tuple(of_suggestions(snapshot, answers)),
     )
 
 
