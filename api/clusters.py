@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
-from .arguments import text, whole
+from .arguments import listed, text, whole
 from .frames import Frame, frame
 from .shown import Shown
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
     from datetime import datetime
     from pathlib import Path
 
@@ -152,6 +152,7 @@ def live(
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = unwatched,
+    annotations: Sequence[str] = (),
 ) -> Cluster:
     """Load the cluster that kubectl reaches; nothing is asked of it but lists (docs/live.md).
 
@@ -161,6 +162,8 @@ def live(
         In kubectl's words; each kubectl's own where it is empty.
     kube_version, now, expand, feature_gates, scheduler_profiles, watch
         As in `load`.
+    annotations : sequence of str
+        Custom annotations to keep, such as a pod's weight or a node's price.
 
     Raises
     ------
@@ -172,8 +175,10 @@ def live(
 
     text("feature_gates", feature_gates)
     version = None if kube_version is None else release(kube_version)
+    listed("annotations", annotations)
     snapshot = live_snapshot(
         Target(context, kubeconfig),
+        annotations=annotations,
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
@@ -186,7 +191,13 @@ def _loaded(snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[s
     from ..instances.profiles import with_profiles
 
     snapshot = with_profiles(snapshot, profiles or {})
-    return Cluster(replace(snapshot, kube_version=version, release_note="") if version else snapshot)
+    if version:
+        snapshot = replace(snapshot, kube_version=version, release_note="")
+    if snapshot.expanded:
+        from ..planners.first_attempt import after_first_attempt
+
+        snapshot = after_first_attempt(snapshot)
+    return Cluster(snapshot)
 
 
 def cluster(

@@ -303,7 +303,11 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[L
             if wants_live(arguments, choices):
                 target = target_of(choices)
                 cluster = live(
-                    context=target.context, kubeconfig=target.kubeconfig, **how, watch=progress.watch
+                    context=target.context,
+                    kubeconfig=target.kubeconfig,
+                    annotations=_annotations(choices),
+                    **how,
+                    watch=progress.watch,
                 )
             elif choices["input_format"] == OPENB:
                 cluster = _openb(arguments, choices, progress.watch)
@@ -312,6 +316,12 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[L
         tell(cluster.name, cluster.notes)
         tell_read(cluster.snapshot)
         yield Loaded(weighted(cluster, choices.get("weight_by")), time.monotonic() - start)
+
+
+def _annotations(choices: Mapping[str, Any]) -> list[str]:
+    """Return the annotations that `--weight-by` and `--price` name."""
+    weight = (choices.get("weight_by") or "").partition("annotation:")[2]
+    return [key for key in (weight, choices.get("price")) if key]
 
 
 def _openb(files: Sequence[str], choices: Mapping[str, Any], watch: ProgressListener) -> Cluster:

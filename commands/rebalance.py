@@ -85,7 +85,7 @@ def rebalance(
         raise click.UsageError(
             f"--price goes with --goal free-nodes or cheapest; --goal {goal} counts no price"
         )
-    with operation(instances, choices) as (cluster, search):
+    with operation(instances, choices | {"price": price}) as (cluster, search):
         result = changes.rebalance(
             cluster,
             goal,

@@ -221,5 +221,6 @@ def _assemble(
     snapshot = translated(snapshot)
     return replace(
         snapshot,
+        expanded=frozenset(pod.key for pod in pods[existing:]),
         notes=(*snapshot.notes, *rejections, *unmodelled_fields(snapshot, objects.unknown.unmodelled)),
     )

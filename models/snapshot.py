@@ -64,6 +64,8 @@ class Snapshot:
         How `kube_version` was detected; empty if it was chosen or is the default.
     limits : EvictionLimits
         What a round may evict at most, for both schedulers.
+    expanded : frozenset of str
+        The keys of the pods that `--expand` created.
     weight_by : str
         What placed pods are weighted by: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
     ignored : mapping
@@ -91,6 +93,7 @@ class Snapshot:
     notes: tuple[str, ...] = ()
     asked: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
+    expanded: frozenset[str] = field(default=frozenset(), compare=False, kw_only=True)
     weight_by: str = ""
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
 

@@ -1,6 +1,6 @@
 """The door: a cluster as kubectl's configuration names it."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from typing import NamedTuple
@@ -74,6 +74,7 @@ def live_snapshot(
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
     watch: ProgressListener = unwatched,
+    annotations: Collection[str] = (),
 ) -> Snapshot:
     """Read a snapshot from a live cluster; otherwise as `manifests.load_snapshot`.
 
@@ -81,7 +82,7 @@ def live_snapshot(
     """
     with connected(target) as cluster:
         return snapshot_of(
-            Fetch(cluster.client, watch=watch).objects(),
+            Fetch(cluster.client, watch=watch, annotations=annotations).objects(),
             name=f"live:{cluster.name}" if cluster.name else "live",
             now=now,
             expand=expand,

@@ -1,6 +1,6 @@
 """All objects of a cluster that play a part, one after the other, without the fields that play none."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -29,6 +29,8 @@ class Fetch:
         The only namespace whose objects are listed; all by default. What has no namespace is listed whole.
     watch : ProgressListener
         Hears of every page.
+    annotations : collection of str
+        Annotations to keep besides those that the scheduling rules read.
 
     Attributes
     ----------
@@ -40,7 +42,14 @@ class Fetch:
         The resources that the cluster serves and does not let be listed.
     """
 
-    def __init__(self, client: Client, namespace: str = "", watch: ProgressListener = unwatched) -> None:
+    def __init__(
+        self,
+        client: Client,
+        namespace: str = "",
+        watch: ProgressListener = unwatched,
+        annotations: Collection[str] = (),
+    ) -> None:
+        self._annotations = annotations
         self.notes: list[str] = []
         self.unserved: list[str] = []
         self.forbidden: list[str] = []
@@ -96,7 +105,7 @@ class Fetch:
                 objects += len(page.items)
                 self._watch(f"listing {asked.resource}, page {number}: objects", objects)
                 for item in page.items:
-                    yield {**head, **lean(asked.model, item)}
+                    yield {**head, **lean(asked.model, item, annotations=self._annotations)}
         except Refused as error:
             self._refused(served, error)
         if torn:

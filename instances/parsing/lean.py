@@ -4,7 +4,7 @@ An unknown field keeps its name and loses its value, so that the loader can stil
 source that no plugin looks into.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final
 
 from pydantic import BaseModel
@@ -28,9 +28,14 @@ _ALSO_READ: Final = frozenset(("basic", "generateName"))
 _EARLY_REFERENCES: Final = ("podGroupTemplateRef", "workload")
 
 
-def lean(model: type[BaseModel], raw: Mapping[str, Any], drop: FieldFilter | None = None) -> dict[str, Any]:
+def lean(
+    model: type[BaseModel],
+    raw: Mapping[str, Any],
+    drop: FieldFilter | None = None,
+    annotations: Collection[str] = (),
+) -> dict[str, Any]:
     """Return a copy of a raw object with the fields that its model reads, except those `drop` selects."""
-    return keep_stored(raw, _lean(model, raw, drop))
+    return keep_stored(raw, _lean(model, raw, drop, annotations))
 
 
 def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
@@ -40,9 +45,11 @@ def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, An
     return reduced
 
 
-def _lean(model: type[BaseModel], raw: Any, drop: FieldFilter | None) -> Any:
+def _lean(
+    model: type[BaseModel], raw: Any, drop: FieldFilter | None, annotations: Collection[str] = ()
+) -> Any:
     if isinstance(raw, list):
-        return [_lean(model, item, drop) for item in raw]
+        return [_lean(model, item, drop, annotations) for item in raw]
     if not isinstance(raw, dict):
         return raw
     shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
@@ -60,14 +67,18 @@ def _lean(model: type[BaseModel], raw: Any, drop: FieldFilter | None) -> Any:
                 kept[field] = _lean(VolumeMount, mounts, drop)
         elif part := shape.parts.get(field):
             if part.is_map and isinstance(value, dict):
-                kept[field] = {key: _lean(part.shape.model, item, drop) for key, item in value.items()}
+                kept[field] = {
+                    key: _lean(part.shape.model, item, drop, annotations) for key, item in value.items()
+                }
             else:
-                kept[field] = _lean(part.shape.model, value, drop)
+                kept[field] = _lean(part.shape.model, value, drop, annotations)
         elif model is PluginConfig and field == "args":
             arguments = ARGUMENTS.get(str(raw.get("name")))
             kept[field] = _lean(arguments, value, drop) if arguments else {}
         elif model is ObjectMeta and field == "annotations" and isinstance(value, dict):
-            kept[field] = {key: text for key, text in value.items() if key in READ_ANNOTATIONS}
+            kept[field] = {
+                key: text for key, text in value.items() if key in READ_ANNOTATIONS or key in annotations
+            }
         elif isinstance(value, dict):
             kept[field] = {key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()}
         else:

@@ -56,13 +56,13 @@ def from_template(
     )
 
 
-def after_failed_attempt(pod: Pod) -> Pod:
-    """Return a pod that has long been unschedulable, which is what `fallbackCriteria` wait for."""
+def after_failed_attempt(pod: Pod, since: datetime = datetime(1900, 1, 1, tzinfo=UTC)) -> Pod:
+    """Return a pod that is unschedulable, by default for long enough to meet `fallbackCriteria`."""
     failed = Condition(
         type="PodScheduled",
         status="False",
         reason="Unschedulable",
-        last_transition_time=datetime(1900, 1, 1, tzinfo=UTC),
+        last_transition_time=since,
     )
     return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": (failed,)})})
 

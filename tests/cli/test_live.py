@@ -15,6 +15,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 from support.fake_cluster import FakeCluster, kubeconfig, raw_objects, serving
+from support.lifecycle import marked
+from support.what_if import node, pod
 
 from kubestow.cli import main
 from kubestow.instances import catalogue
@@ -328,3 +330,18 @@ def test_the_proxy_lets_nothing_through_but_reading(config):
             connection.request(method, "/api/v1/nodes")
             assert connection.getresponse().status == 403
             connection.close()
+
+
+@needs_kubectl
+def test_annotations_that_options_name_are_kept(tmp_path):
+    objects = [
+        marked(node("a", cpu="2"), "annotations", {"price": "7"}),
+        marked(pod("p"), "annotations", {"value": "5"}),
+        pod("running", "a"),
+    ]
+    with serving(FakeCluster(objects)) as cluster:
+        live = "--live", "--kubeconfig", kubeconfig(tmp_path, f"http://127.0.0.1:{cluster.port}"), "-ojson"
+        solved = run("solve", *live, "--weight-by", "annotation:value")
+        priced = run("rebalance", *live, "--goal", "cheapest", "--price", "price")
+    assert json.loads(solved.stdout)["tiers"][0]["value"] == 5
+    assert json.loads(priced.stdout)["optimal"]["tiers"][0]["value"] == 7
