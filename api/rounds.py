@@ -320,7 +320,7 @@ def fit(
     Parameters
     ----------
     pod : PodBuilder, str or Path
-        What is copied: a builder, a pod or workload (`deploy/web`) of the instance, or a file (a Path).
+        What is copied: a builder, a pod or workload (`deploy/web`) of the instance, or a file.
     most : int, optional
         Stop at so many.
     evict : bool
@@ -339,8 +339,8 @@ def fit(
         whole("most", most, 1)
     options, cluster = search_options(search), cluster_from(instance)
     snapshot = cluster.snapshot
-    if isinstance(pod, Path):
-        copied = load_template(pod, snapshot)
+    if isinstance(pod, Path) or (isinstance(pod, str) and _names_file(pod, snapshot)):
+        copied = load_template(Path(pod), snapshot)
     elif isinstance(pod, str):
         copied = template_of(snapshot, pod)
     elif isinstance(pod, PodBuilder):
@@ -352,3 +352,10 @@ def fit(
     wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
     found = fit_copies(snapshot, copied, wanted, options, progress, **hooks(progress))
     return Fitted(noted(found, (*cluster.notes, *copied.notes)))
+
+
+def _names_file(name: str, snapshot: Snapshot) -> bool:
+    """Whether a string names a file. A pod of the same name wins."""
+    if any(name in (pod.key, pod.name) for pod in snapshot.pods):
+        return False
+    return name == "-" or name.endswith((".yaml", ".yml", ".json", ".gz")) or Path(name).exists()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import click
@@ -63,14 +62,10 @@ def fit(
         raise click.UsageError("--evict and --no-evictions do not go together")
     if template == "-" and "-" in instances:
         raise click.UsageError("standard input (-) can be read only once")
-    pod = Path(template) if _is_file(template) else template
     with operation(instances, choices) as (cluster, search):
-        result = rounds.fit(cluster, pod, most=count, evict=evict, ignore_pending=ignore_pending, **search)
+        result = rounds.fit(
+            cluster, template, most=count, evict=evict, ignore_pending=ignore_pending, **search
+        )
     printing.show(result, cluster, (f"node/{node.node}" for node in result.fit.optimal.nodes))
     if result.fit.stats.interrupted:
         leave(INTERRUPTED, "interrupted; this was the best answer so far")
-
-
-def _is_file(template: str) -> bool:
-    """Whether what is copied is in a file, if it is there or its name is that of one."""
-    return template == "-" or Path(template).exists() or template.endswith((".yaml", ".yml", ".json", ".gz"))

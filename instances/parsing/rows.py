@@ -63,7 +63,7 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
         if missing:
             raise InputError(path, f"row {start + 1}", missing[0], "no such column in the heading")
         for cells in reader:
-            if not "".join(cells).strip():
+            if "".join(cells).strip() in ("", "```"):  # or the end of a Markdown code block
                 continue
             row = Row(path, reader.line_num, dict(zip(heading, cells, strict=False)))
             if len(cells) != len(heading):

@@ -156,7 +156,7 @@ def _outage_notes(
     if deleted != kept:
         yield (
             f"this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs {len(kept)} "
-            f"pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ kept))}"
+            f"of the pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ kept))}"
         )
 
 
