@@ -46,6 +46,8 @@ class TouchedPod(_Touched):
         What its binding reserves.
     volume_claims : tuple of str
         The claims to volumes that are bound with it.
+    needs_admission : bool
+        Whether its gang system has to admit it before it is bound or moved.
     """
 
     pod: str
@@ -54,6 +56,7 @@ class TouchedPod(_Touched):
     refused: bool = False
     reservations: tuple[Reservation, ...] = ()
     volume_claims: tuple[str, ...] = ()
+    needs_admission: bool = False
 
 
 class TouchedClaim(_Touched):

@@ -82,10 +82,10 @@ class _Adapter:
                 selector = {
                     key: value for key, value in pod.spec.node_selector.items() if key not in assigned
                 }
-                self._translation.edit(pod, node_selector=selector)
+                self._translation.relax(pod, node_selector=selector)
             else:
                 gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
-                self._translation.edit(pod, scheduling_gates=gates)
+                self._translation.relax(pod, scheduling_gates=gates)
         if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
             self._translation.hold(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
         keys = partial(self._flavors.keys, choices, pods)

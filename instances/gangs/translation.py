@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from ...models.errors import InputError
 from ...models.kubernetes.admission import PriorityClasses
-from ...models.kubernetes.annotations import NON_PREEMPTIBLE
+from ...models.kubernetes.annotations import NEEDS_ADMISSION, NON_PREEMPTIBLE
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.meta import KubeObject, ObjectMeta
 from ...models.kubernetes.pod import Pod, PodSchedulingGate, PodSchedulingGroup, PodTemplateSpec
@@ -125,7 +125,7 @@ class Translation:
                 name = _free(
                     taken, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
                 )
-                pods.append(from_template(owner, template, name, labels, marks))
+                pods.append(from_template(owner, template, name, labels, {**marks, NEEDS_ADMISSION: "true"}))
         classes = PriorityClasses(self.snapshot.priority_classes)
         for k, pod in enumerate(pods):  # one queued job must not keep a whole cluster from loading
             if (
@@ -147,12 +147,19 @@ class Translation:
         """Replace fields of a pod's spec."""
         self._edited[pod.key] = with_spec(self.current(pod), **spec)
 
+    def relax(self, pod: Pod, **spec: object) -> None:
+        """Remove restrictions that only the gang's system can remove in the cluster."""
+        if any(getattr(self.current(pod).spec, field) != value for field, value in spec.items()):
+            self.edit(pod, **spec)
+            self._annotate([pod], NEEDS_ADMISSION)
+
     def protect(self, pods: Iterable[Pod]) -> None:
         """Keep pods from being evicted or moved."""
+        self._annotate(pods, NON_PREEMPTIBLE)
+
+    def _annotate(self, pods: Iterable[Pod], key: str) -> None:
         for pod in map(self.current, pods):
-            meta = pod.metadata.model_copy(
-                update={"annotations": pod.metadata.annotations | {NON_PREEMPTIBLE: "true"}}
-            )
+            meta = pod.metadata.model_copy(update={"annotations": pod.metadata.annotations | {key: "true"}})
             self._edited[pod.key] = pod.model_copy(update={"metadata": meta})
 
     def inherit_priority(self, pods: Iterable[Pod], class_name: str) -> None:

@@ -26,6 +26,8 @@ RUNS_FOR: Final = "simulate.kubestow/runs-for-ns"
 
 NON_PREEMPTIBLE: Final = "kubestow/non-preemptible"
 """Set when reading a pod that its gang scheduler never preempts."""
+NEEDS_ADMISSION: Final = "kubestow/needs-admission"
+"""Set when reading a pod that can be bound only after its gang system creates, ungates or reassigns it."""
 
 GANG_NAMES: Final = (
     *(kueue.QUEUE, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME, kueue.ROLE_HASH, kueue.SET_GROUP),
@@ -59,7 +61,7 @@ UNMODELLED_MARKS: Final = frozenset(
 READ_ANNOTATIONS: Final = frozenset(
     (
         *(*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, *UNMODELLED_MARKS),
-        *(kueue.SLICE_LAYERS, volcano.PREEMPTABLE, NON_PREEMPTIBLE),
+        *(kueue.SLICE_LAYERS, volcano.PREEMPTABLE, NON_PREEMPTIBLE, NEEDS_ADMISSION),
         *(BIND_COMPLETED, SELECTED_NODE, BETA_CLASS, IS_DEFAULT_CLASS, MIGRATED_PLUGINS),
         *(EXTENDED_RESOURCE_CLAIM, REVISION, COMPLETION_INDEX, MIRROR, RUNS_FOR),
         *(

@@ -25,6 +25,8 @@ class InvolvedPod(PlanModel):
         Whether it uses ResourceClaims.
     blocked : bool
         Whether its PodDisruptionBudget allows no disruption in the input.
+    needs_admission : bool
+        Whether its gang system has to admit it before it is bound or moved.
     """
 
     pod: str
@@ -36,6 +38,7 @@ class InvolvedPod(PlanModel):
     grouped: bool = False
     devices: bool = False
     blocked: bool = False
+    needs_admission: bool = False
 
 
 class Execution(PlanModel):

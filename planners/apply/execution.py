@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...framework.index.taints import tolerates
 from ...framework.rules.eviction_budgets import covering
+from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.kubernetes.node import Taint
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
@@ -87,6 +88,7 @@ def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
             grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref),
             devices=bool(pod.spec.resource_claims or pod.status.extended_resource_claim_status),
             blocked=any(not budget.allowed for budget in covering(cluster, i)),
+            needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
         )
 
 

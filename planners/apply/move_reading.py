@@ -12,7 +12,7 @@ from ...models.results.execution import Execution
 from ..check.move_answers import emptied_nodes, move_answer
 from .operations import Moves
 from .ordering import by_step_name
-from .reading import refuse_name, refuse_nodes, refuse_text
+from .reading import refuse_name, refuse_nodes, refuse_text, refuse_unadmitted
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,6 +60,10 @@ def moves_in(
         if steps or emptied_nodes(answer):
             raise InputError(file, "", "execution", "is missing; compute the answer again with this release")
         return Moves(answer.instance, (), _NOTHING)
+    placed = {step.bind for step in steps}
+    refuse_unadmitted(
+        file, (p.pod for p in answer.execution.pods if p.needs_admission and placed & {p.pod, p.replacement})
+    )
     if steering == "cordons" and not answer.execution.cordons_suffice:
         why = "is false: pods have to move together, or tolerate cordons; use --steering gates"
         raise InputError(file, "", "execution.cordonsSuffice", why)

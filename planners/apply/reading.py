@@ -101,6 +101,8 @@ def refuse(file: str, plan: Plan) -> None:
         raise InputError(file, "", "objects", old)
     for field, kind, key in _unknown(plan, plan.objects):
         raise InputError(file, f"{kind} {key}", field, "is not among the objects of the plan")
+    placed = {step.bind for step in plan.steps} | {item.pod for item in plan.nominations}
+    refuse_unadmitted(file, (p.pod for p in plan.objects.pods if p.needs_admission and p.pod in placed))
     for claim in plan.objects.claims:
         results = (claim.allocation or {}).get("devices", {}).get("results", ())
         if any(result.get("bindingConditions") for result in results):
@@ -116,6 +118,13 @@ def refuse(file: str, plan: Plan) -> None:
     for kind, key, uid in _named(plan, plan.objects):
         refuse_name(file, kind, key, uid)
     refuse_nodes(file, plan.preconditions)
+
+
+def refuse_unadmitted(file: str, pods: Iterable[str]) -> None:
+    """Raise InputError if there are pods that only their gang system can place."""
+    for key in pods:
+        why = "only Kueue or Volcano can create, ungate or reassign this pod; plan without its job"
+        raise InputError(file, f"Pod {key}", "needsAdmission", why)
 
 
 def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:

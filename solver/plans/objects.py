@@ -9,6 +9,7 @@ from ...framework.rules.eviction_budgets import covering
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...framework.volumes.storage import storage_of
 from ...framework.volumes.uses import uses_of
+from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.plan import asked
 from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim
 from .claim_status import ClaimStatuses, written_spec
@@ -59,6 +60,7 @@ def objects_of(
                 uid=info.pod.metadata.uid,
                 budgets=covered.get(i, ()),
                 refused=i in refused,
+                needs_admission=NEEDS_ADMISSION in info.pod.metadata.annotations,
                 reservations=_reservations(cluster, i, allocations) if info.initial_node < 0 else (),
                 volume_claims=tuple(volume.claim for volume in volumes.get(i, ())),
             )
