@@ -14,7 +14,6 @@ from ..instances.scenarios.loader import load_scenario
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.features import FeatureGates
-from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 from ..reports.document import as_json
 from ..reports.output_file import OutputFile, output_file
 from ..reports.simulation import SimulationProgress
@@ -39,7 +38,7 @@ def simulate(
     scenario: str | Path | Scenario,
     *,
     scheduler: Literal["greedy", "optimal", "both"] = "greedy",
-    kube_version: str = DEFAULT_KUBE_VERSION,
+    kube_version: str | None = None,
     feature_gates: str = "",
     log: str | Path | None = None,
     metrics: str | Path | None = None,
@@ -73,12 +72,17 @@ def simulate(
 
 
 def read_scenario(
-    name: str, kube_version: str, feature_gates: str, live: Callable[[FeatureGates], Snapshot] | None = None
+    name: str,
+    kube_version: str | None,
+    feature_gates: str,
+    live: Callable[[FeatureGates], Snapshot] | None = None,
 ) -> Scenario:
     """Load a scenario with all notes in its snapshot. `live` supplies a cluster in place of its own."""
     text("feature_gates", feature_gates)
     loaded = load_scenario(scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), live)
-    snapshot = replace(loaded.snapshot, kube_version=release(kube_version))
+    snapshot = loaded.snapshot
+    if kube_version is not None:
+        snapshot = replace(snapshot, kube_version=release(kube_version), release_note="")
     notes = _notes_of(replace(loaded, snapshot=snapshot))
     return replace(loaded, snapshot=replace(snapshot, notes=tuple(notes)))
 
@@ -92,7 +96,7 @@ def _notes_of(scenario: Scenario) -> list[str]:
     if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
         without |= {"PodGroup", "CompositePodGroup"}  # they may be made on the way
     missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
-    return [*snapshot.notes, *missing]
+    return [*filter(None, [snapshot.release_note]), *snapshot.notes, *missing]
 
 
 def _run(

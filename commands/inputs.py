@@ -128,6 +128,13 @@ kube_version_option = click.option(
     shell_complete=complete_kube_version,
     help="The kube-scheduler release, 1.33 to 1.37 (docs/releases.md).",
 )
+detected_version_option = click.option(
+    "--kube-version",
+    metavar="VERSION",
+    callback=parse_kube_version,
+    shell_complete=complete_kube_version,
+    help="The kube-scheduler release, 1.33 to 1.37.  [default: the cluster's, else 1.36]",
+)
 input_options = options(
     click.option(
         "--now", metavar="TIME", callback=parse_now, help="Time of the round.  [default: newest in the input]"
@@ -139,13 +146,7 @@ input_options = options(
         default="",
         help="Switch off what the input uses.",
     ),
-    click.option(
-        "--kube-version",
-        metavar="VERSION",
-        callback=parse_kube_version,
-        shell_complete=complete_kube_version,
-        help="The kube-scheduler release, 1.33 to 1.37.  [default: the cluster's, else 1.36]",
-    ),
+    detected_version_option,
     click.option(
         "--scheduler-profile",
         "scheduler_profiles",

@@ -10,7 +10,7 @@ import click
 from .external import scheduler_of, scheduler_options
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command, CommandGroup
-from .inputs import complete_instance, effort_options, kube_version_option, search_of
+from .inputs import complete_instance, detected_version_option, effort_options, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
 from .suites import complete_suite, judged_suite, known_after, load_rounds, solved_suite, write
@@ -85,12 +85,12 @@ Examples:
 @effort_options
 @scheduler_options
 @click.option("--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the input uses.")
-@kube_version_option
+@detected_version_option
 def init(
     suite: str,
     instances: tuple[str, ...],
     feature_gates: str,
-    kube_version: KubeVersion,
+    kube_version: KubeVersion | None,
     printing: Printing,
     **choices: Any,
 ) -> None:

@@ -10,7 +10,7 @@ import click
 
 from ..instances.dump import DUMP_TO_FILE
 from .help import Command
-from .inputs import kube_version_option, live_cluster, tell, tell_read
+from .inputs import detected_version_option, live_cluster, tell, tell_read
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -62,7 +62,7 @@ Your own cluster, for a scenario that says `cluster: {{files: [cluster.json]}}`:
 @click.option(
     "--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the scheduler has."
 )
-@kube_version_option
+@detected_version_option
 @live_options
 @printing("json", "yaml")
 def simulate(
@@ -71,7 +71,7 @@ def simulate(
     log: str | None,
     metrics: str | None,
     feature_gates: str,
-    kube_version: KubeVersion,
+    kube_version: KubeVersion | None,
     printing: Printing,
     **choices: Any,
 ) -> None:

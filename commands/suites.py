@@ -162,5 +162,7 @@ def _call(suite: Suite, instance: SuiteInstance) -> list[str]:
     """Return the arguments of `kubestow` that solve a round, with one thread as in the suite itself."""
     effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
+    if instance.detect_release:
+        del rules["kube-version"]
     words = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
     return ["solve", instance.source, "-o", "json", *words]

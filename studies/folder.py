@@ -202,7 +202,15 @@ def writing(
             "layout": _LAYOUT,
             "rows": form,
             "versions": dict(versions),
-            "study": study.model_dump(mode="json", by_alias=True),
+            "study": study.model_dump(
+                mode="json",
+                by_alias=True,
+                exclude={
+                    "variants": {
+                        k: {"kube_version"} - v.model_fields_set for k, v in enumerate(study.variants)
+                    }
+                },
+            ),
             "runs": [run.id for run in runs],
         }
         write(place / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))

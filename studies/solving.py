@@ -52,7 +52,9 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
     if instance.digest and digest != instance.digest:
         raise KubestowError(f"{instance.name}: has changed since the study was begun; begin it again")
     limits = EvictionLimits(variant.max_evictions, variant.max_violations)
-    snapshot = replace(snapshot, kube_version=variant.kube_version, limits=limits)
+    snapshot = replace(snapshot, limits=limits)
+    if "kube_version" in variant.model_fields_set:
+        snapshot = replace(snapshot, kube_version=variant.kube_version, release_note="")
     if variant.weight_by != "pods":
         snapshot = replace(snapshot, weight_by=variant.weight_by)
     return _changed(run, snapshot), digest
@@ -81,6 +83,7 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         plan = solve_round(snapshot, options, waited=waited).plan
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
     about: dict[str, Any] = about_run(run, digest) | {
+        "kube_version": snapshot.kube_version.value,
         "nodes": len(snapshot.nodes),
         "pending": len(plan.placed()) + len(plan.unschedulable),
         "running": sum(bool(pod.spec.node_name) for pod in pods),

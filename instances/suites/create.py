@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 from .. import catalogue
 from .file import KIND, files_of
 
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
 def new_suite(
     argument: str,
     instances: Sequence[str],
-    kube_version: KubeVersion,
+    kube_version: KubeVersion | None,
     gates_off: Iterable[str],
     effort: Mapping[str, Any],
 ) -> tuple[Path, Path, dict[str, Any]]:
@@ -45,7 +44,7 @@ def new_suite(
     if "-" in instances:
         raise KubestowError("standard input (-) cannot be read again; a suite is made of files")
     document: dict[str, Any] = {"kind": KIND}
-    if kube_version != DEFAULT_KUBE_VERSION:
+    if kube_version is not None:
         document["kubeVersion"] = kube_version.value
     if gates_off:
         document["featureGates"] = dict.fromkeys(sorted(gates_off), False)

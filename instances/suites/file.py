@@ -108,6 +108,7 @@ def _instance(
         # the folder of a suite that is being made is not there yet
         source=str(path) if path.exists() else os.path.normpath(path),
         kube_version=version or DEFAULT_KUBE_VERSION,
+        detect_release=version is None,
         gates_off=_off(gates),
     )
 

@@ -31,11 +31,15 @@ def load_round(suite: Suite, instance: SuiteInstance, watch: ProgressListener = 
     except KubestowError as error:
         missing = not Path(instance.source).exists()
         return SuiteRound(name=instance.name, rules=rules, error=str(error), missing=missing)
+    if instance.detect_release:
+        instance = replace(instance, kube_version=snapshot.kube_version)
+    else:
+        snapshot = replace(snapshot, kube_version=instance.kube_version, release_note="")
     return SuiteRound(
         name=instance.name,
-        rules=rules,
+        rules=rules_of(suite, instance),
         input=hash_of(contents, instance.source),
-        snapshot=replace(snapshot, kube_version=instance.kube_version),
+        snapshot=snapshot,
     )
 
 

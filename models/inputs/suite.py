@@ -31,12 +31,15 @@ class SuiteInstance:
         Whose kube-scheduler is rebuilt.
     gates_off : tuple of str
         Feature gates that are off, sorted.
+    detect_release : bool
+        Whether the release of the input replaces `kube_version`.
     """
 
     name: str
     source: str
     kube_version: KubeVersion
     gates_off: tuple[str, ...] = ()
+    detect_release: bool = False
 
     @property
     def gates(self) -> str:

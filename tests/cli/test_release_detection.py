@@ -1,0 +1,54 @@
+"""Simulations, suites and studies use the release of their input unless one is chosen."""
+
+import json
+from pathlib import Path
+
+import pyarrow.parquet
+import pytest
+from click.testing import CliRunner
+from support.ecosystem import nodes, pods
+
+from kubestow.api.simulations import read_scenario
+from kubestow.cli import main
+
+pytestmark = pytest.mark.parametrize("chosen, used", [(None, "1.34"), ("1.36", "1.36")])
+
+
+@pytest.fixture(autouse=True)
+def dump(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    [node] = nodes(a1x=1)
+    node["status"]["nodeInfo"] = {"kubeletVersion": "v1.34.3"}
+    Path("dump.json").write_text(
+        json.dumps({"apiVersion": "v1", "kind": "List", "items": [node, *pods("p", 1)]})
+    )
+
+
+def written_by(*arguments):
+    result = CliRunner().invoke(main, arguments)
+    assert result.exit_code == 0, result.output
+    return "".join(file.read_text() for file in Path("out").rglob("*.yaml"))
+
+
+def test_simulate(chosen, used):
+    Path("s.yaml").write_text("kind: Scenario\nduration: 1m\ncluster: {files: [dump.json]}")
+    snapshot = read_scenario("s.yaml", chosen, "").snapshot
+    assert snapshot.kube_version == used
+    assert any("newest kubelet" in note for note in snapshot.notes) == (chosen is None)
+
+
+def test_regress(chosen, used):
+    flags = ["--kube-version", chosen] if chosen else []
+    assert f"kube-scheduler {used}" in written_by(
+        "regress", "init", "out", "dump.json", "--workers=1", *flags
+    )
+
+
+def test_study(chosen, used):
+    variant = {"name": "v"} | ({"kubeVersion": chosen} if chosen else {})
+    Path("s.yaml").write_text(
+        json.dumps({"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]})
+    )
+    written_by("study", "s.yaml", "--into", "out")
+    rows = pyarrow.parquet.read_table(next(Path("out").glob("*.parquet")))
+    assert set(rows["kubeVersion"].to_pylist()) == {used}
