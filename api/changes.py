@@ -59,6 +59,7 @@ def suggest(
     node_groups : sequence
         Files of node groups, or Node manifests, of which copies may be added.
     """
+    from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
     from ..instances.step_costs import load_costs
     from ..instances.what_if.apply import changed_by
@@ -79,7 +80,7 @@ def suggest(
     names = None if name is None else [name]
     options, cluster = search_options(search), cluster_from(instance)
     found = find(cluster.snapshot, names, wanted, options, changed_by, progress, **hooks(progress))
-    return Advice(noted(found, cluster.notes))
+    return Advice(noted(found, (*cluster.notes, *unapplied_pools(cluster.snapshot))))
 
 
 @collected()
@@ -96,6 +97,7 @@ def what_if(
     *changes : str, Path or dict
         A scenario each: a file of changes, or what such a file holds.
     """
+    from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.what_if.apply import changed_by
     from ..instances.what_if.file import load_changes, read_changes
     from ..planners.comparison.what_if import what_if as solve_all
@@ -113,7 +115,10 @@ def what_if(
     options, cluster = search_options(search), cluster_from(instance)
     scenarios = [changed_by(cluster.snapshot, read(item)) for item in changes]
     found = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
-    return Advice(noted(found, cluster.notes), tuple(scenario.snapshot for scenario in scenarios))
+    return Advice(
+        noted(found, (*cluster.notes, *unapplied_pools(cluster.snapshot))),
+        tuple(scenario.snapshot for scenario in scenarios),
+    )
 
 
 @collected()

@@ -2,17 +2,24 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes import kai
+from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.custom import TopologySpec
 from ...models.kubernetes.kueue import KueueTopology
+from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import owner_key
 from .gang import Gang
+from .node_affinity import narrowed
 from .translation import Translation, grouped, marked
 
+if TYPE_CHECKING:
+    from ...models.kubernetes.controllers import Job, StatefulSet
+
 _NON_PREEMPTIBLE_FROM: Final = 100
+_NO_POOL: Final = NodeSelectorRequirement(key=kai.NODE_POOL, operator="DoesNotExist")
 
 
 def translate(translation: Translation) -> None:
@@ -20,17 +27,25 @@ def translate(translation: Translation) -> None:
     # Earlier KAI releases use Kueue's Topology.
     topologies = {name: item.spec for name, item in translation.objects(KueueTopology).items()}
     topologies |= {name: item.spec for name, item in translation.objects(kai.KaiTopology).items()}
+    priorities = {item.name: item.value for item in translation.snapshot.priority_classes}
+    has_pools = any(kai.NODE_POOL in node.metadata.labels for node in translation.snapshot.nodes)
     for group, pods in _groups(translation):
         spec = group.spec
         translation.inherit_priority(pods, spec.priority_class_name)
-        important = any(translation.current(pod).priority >= _NON_PREEMPTIBLE_FROM for pod in pods)
+        important = any(
+            priorities.get(spec.priority_class_name, pod.priority) >= _NON_PREEMPTIBLE_FROM for pod in pods
+        )
         if spec.preemptibility != "preemptible" and (spec.preemptibility or important):
             translation.protect(pods)
         for pod in pods:
             if pool := marked(group, kai.NODE_POOL) or marked(pod, kai.NODE_POOL):
                 translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
+            elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:  # the default shard
+                translation.edit(pod, affinity=narrowed(pod.spec.affinity or Affinity(), [[_NO_POOL]]))
         translation.add("KAI", replace(_tree(translation, spec, pods, topologies), name=group.name))
-        translation.note("not modelled: KAI's queue quota, fair sharing and minimum run times", pods)
+        translation.note(
+            "not modelled: KAI's queue quota, fair sharing, minimum run times and preemption policy", pods
+        )
 
 
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
@@ -41,9 +56,8 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
         else:
             translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods)
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
-    jobs = [
-        job for job in translation.snapshot.jobs if marked(job, *keys) or marked(job.spec.template, *keys)
-    ]
+    owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
+    jobs = [job for job in owners if marked(job, *keys) or marked(job.spec.template, *keys)]
     owned = grouped((pod for pod in translation.pods if jobs and not marked(pod, kai.GROUP_NAME)), owner_key)
     for job in jobs:
         topology, required, preferred = (
@@ -54,9 +68,12 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             topology=topology, required_topology_level=required, preferred_topology_level=preferred
         )
         spec = kai.KaiGroupSpec(
-            min_member=translation.number(job, kai.MIN_MEMBER), topology_constraint=constraint
+            min_member=translation.number(job, kai.MIN_MEMBER) if job.kind == "Job" else None,
+            priority_class_name=marked(job, kai.PRIORITY_CLASS)
+            or marked(job.spec.template, kai.PRIORITY_CLASS),
+            topology_constraint=constraint,
         )
-        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned["Job", job.key]
+        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned[job.kind, job.key]
 
 
 def _tree(

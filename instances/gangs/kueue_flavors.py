@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from ...models.kubernetes import kueue
-from ...models.kubernetes.affinity import Affinity, NodeAffinity
-from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from ...models.kubernetes.affinity import Affinity
+from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import pod_requests
+from .node_affinity import narrowed
 from .translation import Translation
 
 HOSTNAME: Final = "kubernetes.io/hostname"
@@ -121,7 +122,7 @@ class Flavors:
                     pod,
                     node_selector=selector | pod.spec.node_selector,
                     tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *tolerations))),
-                    affinity=_narrowed(pod.spec.affinity or Affinity(), terms)
+                    affinity=narrowed(pod.spec.affinity or Affinity(), terms)
                     if all(terms)
                     else pod.spec.affinity,
                 )
@@ -141,21 +142,3 @@ class Flavors:
             ),
             *(NodeSelectorRequirement(key=key, operator="Exists") for key in levels if key != HOSTNAME),
         ]
-
-
-def _narrowed(affinity: Affinity, alternatives: Sequence[Sequence[NodeSelectorRequirement]]) -> Affinity:
-    """Return an affinity that also requires one of the alternatives."""
-    nodes = affinity.node_affinity or NodeAffinity()
-    own = (
-        [t for t in nodes.required.node_selector_terms if not t.is_empty]
-        if nodes.required
-        else [NodeSelectorTerm()]
-    )
-    terms = (
-        term.model_copy(update={"match_expressions": tuple(dict.fromkeys((*term.match_expressions, *more)))})
-        for term in own
-        for more in alternatives
-    )
-    required = NodeSelector(node_selector_terms=tuple(terms))
-    nodes = nodes.model_copy(update={"required_during_scheduling_ignored_during_execution": required})
-    return affinity.model_copy(update={"node_affinity": nodes})

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial
+from typing import Final
 
 from ...models.kubernetes import volcano
 from ...models.kubernetes.label_selectors import LabelSelector
@@ -11,6 +12,9 @@ from ...models.lifecycle.owners import Owners, owner_key
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .translation import Demand, Translation, grouped, marked
+
+# Unset, or true to Go's ParseBool; any other text protects the pod.
+_PREEMPTABLE: Final = ("", "1", "t", "T", "true", "True", "TRUE")
 
 
 def translate(translation: Translation) -> None:
@@ -30,12 +34,14 @@ def translate(translation: Translation) -> None:
             translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.volcano.sh", pods)
             continue
         translation.inherit_priority(pods, spec.priority_class_name)
-        translation.protect(pod for pod in pods if marked(pod, volcano.PREEMPTABLE) == "false")
+        translation.protect(pod for pod in pods if marked(pod, volcano.PREEMPTABLE) not in _PREEMPTABLE)
         gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
             gang = _divided(translation, gang, spec, tiers)
         translation.add("Volcano", _within(translation, gang, spec.network_topology, tiers))
-        translation.note("not modelled: Volcano's queues, quota, fair sharing and minResources", pods)
+        translation.note(
+            "not modelled: Volcano's queues, quota, fair sharing, minResources and preemption policy", pods
+        )
 
 
 def _specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
@@ -105,7 +111,12 @@ def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
 
 def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[Demand]:
     for name, task in _tasks(job.spec).items():
-        spec = task.template.spec.model_copy(update={"scheduler_name": job.spec.scheduler_name or "volcano"})
+        spec = task.template.spec.model_copy(
+            update={
+                "scheduler_name": job.spec.scheduler_name or "volcano",
+                "priority_class_name": task.template.spec.priority_class_name or job.spec.priority_class_name,
+            }
+        )
         template = task.template.model_copy(update={"spec": spec})
         size = task.partition_policy.partition_size if task.partition_policy else task.replicas or 1
         for first in range(0, task.replicas, size):
@@ -113,6 +124,7 @@ def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[Demand]:
                 volcano.TASK: name,
                 volcano.PARTITION: str(first // size),
                 "volcano.sh/job-name": job.name,
+                "volcano.sh/job-namespace": job.namespace,
             }
             replicas = min(size, task.replicas - first)
             yield Demand(
@@ -171,13 +183,14 @@ def _within(
     if network is None:
         return gang
     numbers = sorted({item.tier for item in tiers})
-    highest = 1 if network.highest_tier_allowed is None else network.highest_tier_allowed
+    highest = network.highest_tier_allowed
     if network.highest_tier_name:
         highest = next((item.tier for item in tiers if item.tier_name == network.highest_tier_name), -1)
-    allowed = [tier for tier in numbers if tier <= highest]
     if network.mode == "soft":
         gang.preferred = tuple(map(tier_label, reversed(numbers)))
-    elif not allowed:
+    elif highest is None:  # Volcano ignores a hard mode without a tier
+        return gang
+    elif not (allowed := [tier for tier in numbers if tier <= highest]):
         translation.hold(
             "the input has no HyperNode of the gang's tier; add hypernodes.topology.volcano.sh", gang.members
         )

@@ -61,6 +61,13 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     ]
 
 
+def unapplied_pools(snapshot: Snapshot) -> Iterator[str]:
+    """Yield the note of a command that may add nodes without regard to NodePools."""
+    if any(isinstance(item, NodePool) for item in snapshot.custom_resources):
+        text = "not modelled: the requirements, taints and limits of NodePools; `provision` applies them"
+        yield affecting(text, pending_pods(snapshot), at_most=True)
+
+
 def _labels(offer: Offer) -> dict[str, str]:
     return dict(offer.objects[0]["metadata"].get("labels", {}))
 
@@ -124,7 +131,9 @@ def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> I
     """Yield a pool's limits less the capacity of its existing nodes."""
     limits = dict(pool.spec.limits)
     if pool.spec.replicas is not None:
-        limits["nodes"] = Fraction(pool.spec.replicas)
+        limits["nodes"] = min(Fraction(pool.spec.replicas), limits.get("nodes", Fraction(pool.spec.replicas)))
+    if not pool.launches_nodes:
+        limits["nodes"] = Fraction(0)
     existing = [
         n
         for n in nodes
@@ -157,5 +166,7 @@ def _notes(pool: NodePool, offers: Sequence[Offer]) -> Iterator[str]:
     }
     if not any(_labels(offer).get(NODE_POOL) == pool.name for offer in offers):
         yield f"NodePool {pool.name} and its limits are unused: no node group or instance type matches it"
+    elif not pool.launches_nodes:
+        yield f"NodePool {pool.name} adds no nodes: it is not ready or is being deleted"
     elif used := [name for name, value in fields.items() if value]:
         yield f"not modelled: {', '.join(used)} of NodePool {pool.name}"

@@ -133,6 +133,7 @@ CASES = {
     "kueue: incomplete pod group": (plain_pods(2, 3), 0),
     "volcano: tier 1": (volcano({"p": 4}, minMember=4, networkTopology=TIER_1), 0),
     "volcano: tier 2": (volcano({"p": 8}, minMember=4, networkTopology={"highestTierAllowed": 2}), 6),
+    "volcano: hard without a tier": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "hard"}), 7),
     "volcano: soft": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "soft"}), 7),
     "volcano: task minimum": (volcano({"p": 1, "q": 3}, minMember=3, minTaskMember={"p": 2}), 0),
     "volcano: minMember above the tasks": (volcano({"p": 1, "q": 9}, minMember=9, minTaskMember={"p": 1}), 0),
@@ -289,3 +290,55 @@ def test_a_job_declares_a_gang(parallelism, expected):
 def test_malformed_objects_are_refused(objects, message):
     with pytest.raises(InputError, match=message):
         snapshot_of(objects)
+
+
+def priority_class(name, value, **fields):
+    return {
+        "apiVersion": "scheduling.k8s.io/v1",
+        "kind": "PriorityClass",
+        "metadata": {"name": name},
+        "value": value,
+        **fields,
+    }
+
+
+CLASSES = [priority_class("low", 1, globalDefault=True), priority_class("build", 100)]
+
+
+def is_protected(objects):
+    return "kubestow/non-preemptible" in snapshot_of(objects).pods[0].metadata.annotations
+
+
+@pytest.mark.parametrize("text, protected", [("False", True), ("0", True), ("no", True), ("True", False)])
+def test_volcano_reads_preemptable_as_a_go_boolean(text, protected):
+    group, member = volcano({"p": 1})
+    member["metadata"]["labels"]["volcano.sh/preemptable"] = text
+    assert is_protected([group, member]) == protected
+
+
+def test_a_gangs_priority_class_overrides_the_global_default():
+    assert is_protected([*CLASSES, *kai({"p": 1}, priorityClassName="build")])
+    [queued] = volcano_job(1, 1)
+    queued["spec"]["priorityClassName"] = "build"
+    assert snapshot_of([*CLASSES, queued]).pods[0].priority == 100
+
+
+def test_kai_pods_without_a_node_pool_stay_out_of_the_pools():
+    cluster = [*nodes(a1x=1), *nodes({"kai.scheduler/node-pool": "gpu"}, a2x=4)]
+    assert len(solve([*cluster, *kai({"p": 3}, subGroups=[])]).to_dict()["bindings"]) == 1
+
+
+def test_kai_reads_topology_and_priority_from_a_stateful_set():
+    meta = {
+        "annotations": {"kai.scheduler/topology-required-placement": RACK},
+        "labels": {"priorityClassName": "build"},
+    }
+    member = template(restartPolicy="Always") | {"metadata": {"labels": {"app": "db"}}}
+    spec = {"replicas": 3, "podManagementPolicy": "Parallel", "selector": {"matchLabels": {"app": "db"}}}
+    cluster = [
+        CLASSES[1],
+        *nodes(a1x=2, a2x=2),
+        obj("apps/v1", "StatefulSet", "db", meta, template=member, **spec),
+    ]
+    assert len(solve(cluster, expand=True).to_dict()["bindings"]) == 2
+    assert snapshot_of(cluster, expand=True).pods[0].priority == 100

@@ -65,3 +65,47 @@ def test_a_pool_assigns_the_labels_that_pods_select(tmp_path):
 def test_a_pool_needs_a_catalogue(tmp_path):
     with pytest.raises(InputError, match="catalogue of instance types"):
         provision(tmp_path, pods("web", 1), pool())
+
+
+@pytest.mark.parametrize(
+    "node_pool, price",
+    [
+        (pool() | {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}, 1),
+        (pool() | {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}, 0),
+        (pool() | {"metadata": {"name": "std", "deletionTimestamp": "2026-01-01T00:00:00Z"}}, 0),
+        (pool() | {"spec": {"replicas": 3, "limits": {"nodes": 0}}}, 0),
+        (pool(requirements=[AMD | {"key": "beta.kubernetes.io/arch"}]), 2),
+    ],
+)
+def test_only_nodes_that_karpenter_would_launch_are_bought(tmp_path, node_pool, price):
+    assert float(provision(tmp_path, [node_pool, *pods("web", 1)], TYPES).answer.purchase.price) == price
+
+
+def test_limits_hold_for_many_pods(tmp_path):
+    purchase = provision(tmp_path, [pool({"cpu": 103}), *pods("web", 130)], TYPES).answer.purchase
+    assert (purchase.scheduled, float(purchase.price)) == (103, 29)
+
+
+@pytest.mark.parametrize("limit, price", [(8, 8), (12, 5), (16, 2)])
+def test_limits_hold_in_a_consolidation(tmp_path, limit, price):
+    labels = {
+        "karpenter.sh/nodepool": "std",
+        "node.kubernetes.io/instance-type": "s",
+        AMD["key"]: "amd64",
+        "kubernetes.io/os": "linux",
+    }
+    names = ("a1", "a2", "a3", "a4")
+    cluster = [pool({"cpu": limit}), *nodes(labels, **dict.fromkeys(names, 2))]
+    cluster += [pod for name in names for pod in pods(name, 2, nodeName=name)]
+    (tmp_path / "types.json").write_text(json.dumps(TYPES))
+    answer = kubestow.consolidate(snapshot_of(cluster), [str(tmp_path / "types.json")], workers=1).answer
+    assert float(answer.optimal.price) == price
+
+
+def test_what_if_and_suggest_say_that_they_ignore_pools():
+    cluster = snapshot_of([pool(), *nodes(a1x=1), *pods("web", 2)])
+    for result in (
+        kubestow.what_if(cluster, workers=1),
+        kubestow.suggest(cluster, alternatives=1, workers=1),
+    ):
+        assert any("limits of NodePools" in note for note in result.notes)
