@@ -58,7 +58,14 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
     jobs = [job for job in owners if marked(job, *keys) or marked(job.spec.template, *keys)]
-    owned = grouped((pod for pod in translation.pods if jobs and not marked(pod, kai.GROUP_NAME)), owner_key)
+    owned = grouped(
+        (
+            pod
+            for pod in translation.pods
+            if (jobs or marked(pod, kai.QUEUE)) and not marked(pod, kai.GROUP_NAME)
+        ),
+        owner_key,
+    )
     for job in jobs:
         topology, required, preferred = (
             marked(job, key) or marked(job.spec.template, key)
@@ -73,7 +80,12 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             or marked(job.spec.template, kai.PRIORITY_CLASS),
             topology_constraint=constraint,
         )
-        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned[job.kind, job.key]
+        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned.pop((job.kind, job.key), [])
+    for pod in (pod for pods in owned.values() for pod in pods if marked(pod, kai.QUEUE)):
+        spec = kai.KaiGroupSpec(priority_class_name=marked(pod, kai.PRIORITY_CLASS))
+        if pod.metadata.controller and pod.metadata.controller.kind != "ReplicaSet":
+            translation.note("not modelled: the gang of pods that have no KAI PodGroup yet", [pod])
+        yield kai.KaiPodGroup(metadata=pod.metadata, spec=spec), [pod]
 
 
 def _tree(

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from .base import Texts, shared
 from .coscheduling import CoschedulingSpec
@@ -80,6 +80,13 @@ class VolcanoJobSpec(CustomPart):
     network_topology: NetworkTopology | None = None
     scheduler_name: str = "volcano"
     priority_class_name: str = ""
+
+    @field_validator("tasks")
+    @classmethod
+    def _have_unique_names(cls, tasks: tuple[VolcanoTask, ...]) -> tuple[VolcanoTask, ...]:
+        if len({task.name or f"default{k}" for k, task in enumerate(tasks)}) < len(tasks):
+            raise ValueError("each task needs a unique name")
+        return tasks
 
 
 class VolcanoJobState(CustomPart):

@@ -50,5 +50,5 @@ def test_study(chosen, used):
         json.dumps({"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]})
     )
     written_by("study", "s.yaml", "--into", "out")
-    rows = pyarrow.parquet.read_table(next(Path("out").glob("*.parquet")))
+    rows = pyarrow.parquet.read_table(next(Path("out").rglob("*.parquet")))
     assert set(rows["kubeVersion"].to_pylist()) == {used}

@@ -139,6 +139,7 @@ CASES = {
     "volcano: minMember above the tasks": (volcano({"p": 1, "q": 9}, minMember=9, minTaskMember={"p": 1}), 0),
     "volcano: partitions": (volcano_job(6, 2), 6),
     "volcano: too many partitions": (volcano_job(8, 2), 0),
+    "kai: no PodGroup yet": (pods("p", 2, {"kai.scheduler/queue": "q"}, schedulerName="kai-scheduler"), 2),
     "kai: subgroups": (kai({"p": 3, "q": 3}), 6),
     "kai: every subgroup": (kai({"p": 3, "q": 4}), 0),
     "kai: minSubGroup": (kai({"p": 3, "q": 4}, minSubGroup=1), 3),
@@ -283,6 +284,10 @@ def test_a_job_declares_a_gang(parallelism, expected):
         ([sliced(4, 0)], "podSetSliceSize"),
         ([job(2, {"podset-slice-size": "two"})], "Job default/acme: .*podset-slice-size"),
         (kai({}, subGroups=[{"name": "p", "parent": "p"}]), "form a tree"),
+        (
+            [obj("batch.volcano.sh/v1alpha1", "Job", "j", tasks=[{"name": "t", "template": template()}] * 2)],
+            "unique name",
+        ),
         ([hypernode("h", 1, {"regexMatch": {"pattern": "("}})], "not a regular expression"),
         ([hypernode("h", 2, {"exactMatch": {"name": "h"}})], "lower tier"),
     ],
