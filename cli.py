@@ -1,9 +1,6 @@
 """The command line: parse, call one function, render, exit.
 
-Exit codes: 0 done; 1 done, and what was asked for does not hold; 2 bad usage or bad input, in one line; 70 a
-bug in kubestow; 130 interrupted; 141 the answer is not read to its end, as in `kubestow solve | head -1`.
-Documents go to stdout, words to stderr. Everything heavy is imported inside the commands, so that help and
-completion are instant.
+Results go to stdout and messages to stderr. Commands import heavy modules lazily, to keep help fast.
 """
 
 from __future__ import annotations
@@ -53,68 +50,52 @@ Examples:
   kubestow compare --live
 
 \b
-Without --live and snapshot, a cluster with all that a round depends on, its devices and pod groups where it
-serves them:
+To dump a cluster with kubectl alone (ignore errors about
+resource types that it does not serve):
   {WHOLE_DUMP}
 
 \b
-Completion of commands, options and bundled instances, for bash, zsh or fish:
+Shell completion (also zsh_source and fish_source):
   eval "$(_KUBESTOW_COMPLETE=bash_source kubestow)"
 
 \b
 Exit codes:
-  0    done
-  1    done, and what was asked for does not hold: a regression, an instance that could not be solved
-  2    bad usage or bad input, in one line
+  0    success
+  1    negative result, such as a regression or an impossible drain
+  2    invalid usage or input
   70   a bug in kubestow
-  130  interrupted; the best plan so far is printed where there is one
-  141  the answer is not read to its end, as in `kubestow solve | head -1`
+  130  interrupted; the best plan so far is printed, if any
+  141  output pipe closed, as in `kubestow solve | head -1`
 """,
 )
 @click.version_option(__version__, prog_name="kubestow")
 def main() -> None:
-    """Provably best scheduling rounds for Kubernetes, beside kube-scheduler's own.
+    """Find optimal Kubernetes pod placements and compare them with kube-scheduler's.
 
-    A round places all waiting pods of a cluster at one moment. kube-scheduler takes them one by one (greedy);
-    kubestow looks at all of them at once (optimal). It reads what kubectl reads and never changes a cluster.
+    A round schedules all pending pods at one moment. kube-scheduler takes them one at a time (greedy);
+    kubestow optimises them together (optimal). kubestow never changes a cluster.
 
-    An INSTANCE is a file or folder of Kubernetes objects (YAML or JSON, gzip or not), `-` for standard input,
-    or the name of a bundled instance; with `--format openb` it is the two CSV files of the openb trace.
+    An INSTANCE is a file, folder or archive of Kubernetes objects in YAML or JSON, `-` for standard input, or
+    the name of a bundled example.
     """
-
-
-main.add_command(solve)
-main.add_command(compare)
-main.add_command(apply_plan)
-main.add_command(check)
-main.add_command(explain)
-main.add_command(exporter)
-main.add_command(fit)
-main.add_command(generate)
-main.add_command(hints)
-main.add_command(instances)
-main.add_command(provision)
-main.add_command(queue)
-main.add_command(rebalance)
-main.add_command(regress)
-main.add_command(report)
-main.add_command(study)
-main.add_command(study_report)
-main.add_command(suggest)
-main.add_command(simulate)
-main.add_command(take)
-main.add_command(trace)
-main.add_command(what_if)
-main.add_command(drain)
 
 
 @main.command()
 def version() -> None:
-    """Print the versions of kubestow, its solver and Python."""
+    """Print the kubestow, OR-Tools and Python versions."""
     from importlib.metadata import version as of
     from platform import python_version
 
     click.echo(f"kubestow {__version__} (ortools {of('ortools')}, Python {python_version()})")
+
+
+main.add_section("Schedule", solve, compare)
+main.add_section("Diagnose pending pods", explain, suggest, trace)
+main.add_section("Plan capacity and moves", fit, what_if, provision, drain, rebalance)
+main.add_section("Verify and apply", check, apply_plan)
+main.add_section("Share and monitor", take, report, exporter)
+main.add_section("Run experiments", study, study_report, generate, regress, simulate, queue, hints)
+main.add_section("About", instances, version)
 
 
 def plugin() -> None:

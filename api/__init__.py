@@ -1,4 +1,4 @@
-"""The Python interface: `import kubestow as ks` (docs/python.md).
+"""The Python API: `import kubestow as ks` (docs/python.md).
 
-`kubestow.__getattr__` brings a name from here when it is first used, so the import itself costs nothing.
+`kubestow.__getattr__` imports each name on first use.
 """

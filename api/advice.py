@@ -1,4 +1,4 @@
-"""Answers about changes of a cluster, with their types, that show themselves."""
+"""Results of the planners."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Document = TypeVar("Document", Consolidation, Drain, Rebalance, Provision, Sugge
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Advice(Result, Generic[Document]):
-    """What is known about a change.
+    """The result of a planner.
 
     Attributes
     ----------
@@ -68,7 +68,7 @@ class Advice(Result, Generic[Document]):
         return what_if_report(answer, view)
 
     def to_frame(self) -> Frame:
-        """Return a data frame: a row for each move, group of nodes, step, or pod with another fate."""
+        """Return a data frame with a row for each move, node group, step or affected pod."""
         return frame(self._rows())
 
     def _rows(self) -> Iterator[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""Arguments of the Python interface that have a wrong type, told in one line each."""
+"""Argument validation with one-line errors."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ..models.errors import KubestowError
 
 
 def whole(name: str, value: object, least: int) -> None:
-    """Raise the one line for an argument that is not a whole number, or is too small.
+    """Require an integer that is not below a minimum.
 
     Raises
     ------
@@ -20,7 +20,7 @@ def whole(name: str, value: object, least: int) -> None:
 
 
 def text(name: str, value: object) -> None:
-    """Raise the one line for an argument that is not text.
+    """Require a string.
 
     Raises
     ------
@@ -31,7 +31,7 @@ def text(name: str, value: object) -> None:
 
 
 def listed(name: str, value: object) -> None:
-    """Raise the one line for an argument that is no list; a text would be one of letters.
+    """Require a list, and reject a bare string.
 
     Raises
     ------
@@ -42,7 +42,7 @@ def listed(name: str, value: object) -> None:
 
 
 def one_of(name: str, value: object, known: Sequence[str]) -> None:
-    """Raise the one line for an argument that is none of the known words.
+    """Require one of the known values.
 
     Raises
     ------

@@ -1,4 +1,4 @@
-"""Questions about changes of a cluster: what would help, what happens if, in which order, what to buy."""
+"""Planners: suggest, what-if, drain, rebalance, provision and consolidate."""
 
 from __future__ import annotations
 
@@ -44,14 +44,14 @@ def suggest(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[SuggestDocument]:
-    """Return the least change after which a pod or group is placed (docs/suggest.md); `search` as in `solve`.
+    """Find the cheapest change that lets a pod or group run; `search` as in `solve`.
 
     Parameters
     ----------
     name : str, optional
-        A waiting pod or pod group; all that the best plan leaves out by default.
+        A pending pod or pod group; by default all that the best plan leaves unscheduled.
     alternatives : int
-        How many suggestions are wanted at most.
+        The maximum number of suggestions.
     others_may_wait : bool
         Whether others may be left out or evicted for it.
     costs : str, Path or StepCosts, optional
@@ -133,7 +133,7 @@ def drain(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[Drain]:
-    """Return an order in which nodes become empty, or a proof that there is none (docs/drain.md).
+    """Find a safe drain order, or prove that none exists (docs/drain.md).
 
     Parameters
     ----------
@@ -142,11 +142,11 @@ def drain(
     selector : str, optional
         Also drain the nodes with these labels, such as `pool=old`.
     rolling : int, optional
-        At most so many at a time, each of which comes back; all at once, to stay closed, by default.
+        Drain this many nodes at a time and uncordon them afterwards. By default all stay cordoned.
     leave_unmovable : bool
         Whether pods that may not move stay; without it they make a drain impossible.
     moves : MoveOptions, optional
-        Which pods may move beyond the rule, and which may not.
+        Overrides of which pods are movable.
     """
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
@@ -191,7 +191,7 @@ def rebalance(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[Rebalance]:
-    """Return the fewest moves of running pods that gain most (docs/rebalance.md); `search` as in `solve`.
+    """Optimise a goal with the fewest moves of running pods; `search` as in `solve`.
 
     Parameters
     ----------
@@ -205,7 +205,7 @@ def rebalance(
     price : str
         The label or annotation of nodes that has their price; `cheapest` takes one.
     moves : MoveOptions, optional
-        Which pods may move beyond the rule, and which may not.
+        Overrides of which pods are movable.
     """
     from ..models.moves import MoveOptions
     from ..planners.apply.execution import with_execution
@@ -236,7 +236,7 @@ def provision(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[Provision]:
-    """Return the cheapest new nodes for the pods that wait (docs/provision.md); `search` as in `solve`.
+    """Find the cheapest new nodes for the pending pods; `search` as in `solve`.
 
     Parameters
     ----------
@@ -284,7 +284,7 @@ def consolidate(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[Consolidation]:
-    """Return which nodes to buy and which to return so that all costs least (docs/consolidate.md).
+    """Minimise the cluster's price by adding and removing nodes (docs/consolidate.md).
 
     Parameters
     ----------
@@ -293,7 +293,7 @@ def consolidate(
     group_label : str
         The label with the name of a node's group; the templates' labels by default.
     moves : MoveOptions, optional
-        Which pods may move beyond the rule, and which may not.
+        Overrides of which pods are movable.
     **search
         As in `solve`.
     """

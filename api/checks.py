@@ -1,4 +1,4 @@
-"""What `ks.cluster` asks of its objects: what the reading of manifests asks of them."""
+"""Validate built objects by the same rules as manifests."""
 
 from __future__ import annotations
 

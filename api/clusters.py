@@ -38,7 +38,7 @@ class Cluster(Shown):
 
     @property
     def name(self) -> str:
-        """What the round is called: its file, the bundled instance, the live cluster."""
+        """The name of the file, bundled instance or live cluster."""
         return self.snapshot.name
 
     @cached_property
@@ -86,7 +86,7 @@ class Cluster(Shown):
         )
 
     def to_manifest(self) -> str:
-        """Return what kubestow reads of the objects, as YAML."""
+        """Return the fields that affect scheduling, as YAML."""
         from .builders.rounds import manifest
 
         return manifest(self.snapshot)
@@ -124,7 +124,7 @@ def load(
     Raises
     ------
     InputError
-        For what cannot be read, or what an API server would refuse.
+        If the input is unreadable or invalid.
     """
     from ..instances import catalogue
     from ..instances.manifests import load_snapshot
@@ -154,7 +154,7 @@ def live(
     watch: ProgressListener = unwatched,
     annotations: Sequence[str] = (),
 ) -> Cluster:
-    """Load the cluster that kubectl reaches; nothing is asked of it but lists (docs/live.md).
+    """Load kubectl's current cluster, using list requests only (docs/live.md).
 
     Parameters
     ----------
@@ -168,7 +168,7 @@ def live(
     Raises
     ------
     KubestowError
-        Where kubectl does not reach it, or may not list what is needed.
+        If the cluster is unreachable, or nodes or pods cannot be listed.
     """
     from ..instances.live.cluster import Target, live_snapshot
     from ..models.kubernetes.features import FeatureGates
@@ -207,7 +207,7 @@ def cluster(
     feature_gates: str = "",
     configuration: Mapping[str, Any] | None = None,
 ) -> Cluster:
-    """Put builders, built objects and iterables of either together as a cluster.
+    """Create a cluster from builders, objects and iterables of either.
 
     Parameters
     ----------
@@ -217,7 +217,7 @@ def cluster(
     Raises
     ------
     KubestowError
-        For what is no object, what an API server would refuse, and two of a kind with the same name.
+        If an object is invalid or duplicated.
     """
     from .builders.rounds import snapshot_of
     from .checks import admissible
@@ -239,23 +239,23 @@ def cluster(
 def generate(
     family: str, seed: int = 0, *, kube_version: str = DEFAULT_KUBE_VERSION, **knobs: int | float | str
 ) -> Cluster:
-    """Make a round of a family of generators (docs/generators.md has them, and their knobs).
+    """Generate a synthetic cluster (docs/generators.md).
 
     Parameters
     ----------
     family : str
         As `kubestow generate` lists it.
     seed : int
-        Another one gives another round; the same gives the same.
+        The same seed gives the same cluster.
     kube_version : str
         As in `load`.
     **knobs
-        Other values than the family's defaults.
+        Parameters of the family.
 
     Raises
     ------
     KubestowError
-        Where there is no such family or knob, or a value is out of range.
+        If the family or a parameter is unknown, or a value is out of range.
     """
     from ..instances.generators import registry
     from ..instances.manifests import snapshot_of

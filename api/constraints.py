@@ -1,8 +1,7 @@
-"""A rule of one's own: a filter and an encoder, in force where and while it is registered.
+"""Register custom constraints and score plugins.
 
-Both schedulers know it then: greedy calls the filter, the model has the encoder's rows, and every plan is
-replayed through the filter, so a plan that the encoder admits and the filter rejects is never printed.
-What the two have to say is in CONTRIBUTING.md, a worked example in docs/python.md.
+A constraint is a filter, used by greedy and the replay, and an encoder, used by the model. See docs/python.md
+for an example.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
-    """Let a rule be in force for the length of a `with` block.
+    """Enforce a custom constraint for the duration of a `with` block.
 
     Parameters
     ----------
@@ -31,7 +30,7 @@ def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
     Raises
     ------
     ValueError
-        Where the names differ, or are taken.
+        If the names differ or are already registered.
     """
     from ..framework.vocabulary.default_plugins import FILTER, PRE_FILTER
     from ..framework.vocabulary.registry import PluginEntry

@@ -28,4 +28,4 @@ def frame(rows: Iterable[Mapping[str, Any]]) -> Frame:
         return import_module("pandas").DataFrame(table)
     if find_spec("polars") is not None:
         return import_module("polars").DataFrame(table, infer_schema_length=None)
-    raise KubestowError("a data frame takes pandas or polars: pip install pandas")
+    raise KubestowError("to_frame requires pandas or polars: pip install pandas")

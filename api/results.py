@@ -80,7 +80,7 @@ class Solution(Result):
 
     @property
     def evicted(self) -> tuple[str, ...]:
-        """The pods that leave."""
+        """The evicted pods."""
         return tuple(eviction.pod for eviction in self.plan.evictions)
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
@@ -113,12 +113,12 @@ class Solution(Result):
         return frame([*placed, *waiting])
 
     def to_manifest(self) -> str:
-        """Return what carries the plan out, request by request, as YAML (docs/apply.md).
+        """Return the API requests that apply the plan, as YAML (docs/apply.md).
 
         Raises
         ------
         InputError
-            Where the plan may not be carried out, as one of a round without uids.
+            If the plan cannot be applied, for example because its pods have no uids.
         """
         from ..planners.apply.reading import refuse
         from ..planners.apply.requests import requests_of
@@ -142,12 +142,12 @@ class Compared(Result):
 
     @property
     def optimal(self) -> Solution:
-        """The best round."""
+        """The optimal scheduler's solution."""
         return Solution(noted(self.comparison.optimal, self.notes))
 
     @property
     def greedy(self) -> Solution:
-        """The greedy baseline's."""
+        """The greedy baseline's solution."""
         return Solution(noted(self.comparison.greedy, self.notes))
 
     @property
@@ -158,7 +158,7 @@ class Compared(Result):
 
     @property
     def first_difference(self) -> str | None:
-        """The most important tier in which they differ; None where greedy is optimal."""
+        """The first tier in which the plans differ, or None."""
         return self.comparison.first_difference
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
@@ -215,7 +215,7 @@ class Answer(Result):
         return why_report(self.document) if "answer" in self.document else explain_report(self.document, view)
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each rule that keeps the pod, or for each node."""
+        """Return a data frame with a row for each blocking rule, or for each node."""
         if "answer" not in self.document:
             return frame(self.document["nodes"])
         return frame({name: rule[name] for name in ("kind", "object", "text")} for rule in self._core)
@@ -228,7 +228,7 @@ class Answer(Result):
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Simulated(Result):
-    """A cluster that was run through time.
+    """The result of a simulation.
 
     Attributes
     ----------

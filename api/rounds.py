@@ -40,7 +40,7 @@ def solve(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Solution:
-    """Return the best round, with a bound for every tier.
+    """Find the optimal plan, with a bound for every tier.
 
     Parameters
     ----------
@@ -95,7 +95,7 @@ def greedy(
     topology: bool | str = False,
     progress: ProgressCallback | None = None,
 ) -> Solution:
-    """Return what kube-scheduler does, run until nothing changes; arguments as in `solve`."""
+    """Run the greedy baseline until nothing changes; arguments as in `solve`."""
     from ..solver.api import solve_greedy_round
 
     options, cluster = search_options({"prefer": prefer}), weighted(cluster_from(instance), weight_by)
@@ -248,12 +248,12 @@ def why(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Answer:
-    """Return why a pod or group waits, with a proof (docs/why.md); `search` as in `solve`.
+    """Prove whether any plan places a pod or group (docs/why.md); `search` as in `solve`.
 
     Parameters
     ----------
     name : str
-        `namespace/name` of a waiting pod or of a pod group, or the name alone where it is the only one.
+        `namespace/name` of a waiting pod or of a pod group, or a unique name.
     headline : bool
         Stop once it is proven whether any plan places the pod.
     cores : int
@@ -263,7 +263,7 @@ def why(
     from ..reports.why import place_found
 
     def placeable(found: dict[str, Any]) -> None:
-        observer(progress).announce(f"{place_found(found)}; what that costs others is looked for")
+        observer(progress).announce(f"{place_found(found)}; computing the cost to other pods")
 
     text("name", name)
     whole("cores", cores, 1)
@@ -286,7 +286,7 @@ def explain(
     Parameters
     ----------
     pod : str
-        `namespace/name`, or the name alone where it is the only one.
+        `namespace/name`, or a unique name.
     alone : bool
         Whether the pod is tried before all others instead of at its turn.
     """
@@ -322,11 +322,11 @@ def fit(
     pod : PodBuilder, str or Path
         What is copied: a builder, a pod or workload (`deploy/web`) of the instance, or a file.
     most : int, optional
-        Stop at so many.
+        Stop at this number of copies.
     evict : bool
         Whether less important pods may be evicted.
     ignore_pending : bool
-        Whether pods that wait are left out.
+        Whether to ignore the pending pods in the input.
     """
     from ..instances.template import load_template, template_of
     from ..models.inputs.template import Template

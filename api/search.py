@@ -57,7 +57,7 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
 
     for name, value in search.items():
         if name not in TYPES:
-            raise KubestowError(f"{name}: is no option of the search; there are {', '.join(TYPES)}")
+            raise KubestowError(f"{name}: unknown search option; choose from {', '.join(TYPES)}")
         types, words = TYPES[name]
         if isinstance(value, bool) or not isinstance(value, types):
             raise KubestowError(f"{name}: must be {words}, not {value!r}")

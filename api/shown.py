@@ -1,4 +1,4 @@
-"""How results show themselves: as the command line prints them, in a notebook as HTML."""
+"""Render results as terminal text, or as HTML in a notebook."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _HTML: Final = '<pre style="font-family:monospace;line-height:1.3;overflow-x:aut
 
 
 class Shown(ABC):
-    """Something with a report: `print` shows it as a terminal does, a notebook draws it."""
+    """An object that prints as a report."""
 
     @abstractmethod
     def report(self) -> RenderableType:

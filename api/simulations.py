@@ -44,7 +44,7 @@ def simulate(
     metrics: str | Path | None = None,
     show_progress: bool = False,
 ) -> Simulated:
-    """Run a cluster through time (docs/simulate.md).
+    """Simulate a cluster over time (docs/simulate.md).
 
     Parameters
     ----------

@@ -52,19 +52,20 @@ Examples:
     "--fail-on-regression",
     metavar="FILE",
     type=click.Path(exists=True, dir_okay=False),
-    help="An earlier document of this command; exit 1 if either scheduler has become worse.",
+    help="An earlier result of this command; exit with 1 if either scheduler is now worse.",
 )
 @click.option(
     "--without-evictions",
     is_flag=True,
-    help="Also the best plan that evicts no pod, and what becomes of the pods that evictions place.",
+    help="Also find the best plan without evictions.",
 )
 @click.option(
     "--against",
+    "--against-version",
     metavar="VERSION",
     callback=parse_kube_version,
     shell_complete=complete_kube_version,
-    help="Another release than --kube-version: what the upgrade changes for the greedy scheduler.",
+    help="Compare kube-scheduler at --kube-version with this release.",
 )
 @click.option(
     "--placements",
@@ -93,11 +94,10 @@ def compare(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Show what greedy scheduling costs a cluster.
+    """Compare the optimal plan with kube-scheduler's.
 
-    The optimum and the greedy baseline stand side by side: the first tier that differs, and the pods. With
-    --against it shows what an upgrade of kube-scheduler costs: the pods that would start, wait, move or be
-    evicted under the other release.
+    Shows the first tier that differs and the pods that are placed differently. With --against-version,
+    compares two kube-scheduler releases instead.
     """
     from ..api import rounds
     from ..models.moves import MoveOptions
@@ -115,7 +115,7 @@ def compare(
     if moves != MoveOptions() and not reschedule:
         raise click.UsageError("options that select movable pods require --reschedule")
     if against is not None and without_evictions:
-        raise click.UsageError("--against and --without-evictions do not go together")
+        raise click.UsageError("--against and --without-evictions cannot be combined")
     if against is not None and fail_on_regression:
         raise click.UsageError("--against and --fail-on-regression do not go together")
     if against is not None and against == choices["kube_version"]:

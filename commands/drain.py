@@ -33,25 +33,26 @@ Examples:
 @click.option(
     "-l",
     "--selector",
+    "--node-selector",
     "labels",
     metavar="LABELS",
     callback=parse_labels,
-    help="Nodes with these labels: pool=old.",
+    help="Drain the nodes with these labels, such as pool=old.",
 )
-@click.option("--all-nodes", is_flag=True, help="All nodes; goes with --rolling.")
+@click.option("--all-nodes", is_flag=True, help="Drain every node. Requires --rolling.")
 @click.option(
     "--rolling",
     "--max-unavailable",
     "rolling",
     type=click.IntRange(min=1),
     metavar="K",
-    help="At most K nodes at a time; each comes back, empty and schedulable, also where it is cordoned now.  "
-    "[default: all, to stay closed]",
+    help="Drain at most K nodes at a time, and uncordon each afterwards, even if it is cordoned now.  "
+    "[default: drain all at once and leave them cordoned]",
 )
 @click.option(
     "--leave-unmovable",
     is_flag=True,
-    help="Let pods that may not move stay; without it they make a drain impossible.",
+    help="Leave unmovable pods in place. By default they make the drain impossible.",
 )
 @move_options
 @printing("wide", "name", "json", "yaml", names="the pods that move, in their order")
@@ -67,12 +68,11 @@ def drain(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Find an order in which nodes become empty, or prove that there is none.
+    """Find a safe drain order, or prove that none exists.
 
-    The pods of the nodes move elsewhere in batches, so that no disruption budget breaks at any step and every
-    pod runs again; every step is replayed. Beside it is what comes of draining node by node by name, with
-    kube-scheduler placing what is evicted. Where no order exists, the budget, or the room that is missing, is
-    named, and what opens it. Exit code 1: no order exists, or none was found.
+    Pods move in batches, so that every PodDisruptionBudget (PDB) holds and every pod runs again. The baseline
+    drains nodes in name order and lets kube-scheduler place the replacements. If no order exists, the output
+    names the blocking PDB or the missing capacity. Exits with 1 unless an order is found.
     """
     from ..api import changes
 
@@ -80,9 +80,9 @@ def drain(
     live = choices["live"] or (is_plugin() and files == 1 and not _is_instance(words[:1]))
     instances, nodes = ((), words) if live else (words[:files], words[files:])
     if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
-        raise click.UsageError("what is needed is one INSTANCE, and the nodes after it")
+        raise click.UsageError("expected one INSTANCE, and the nodes after it")
     if not (nodes or labels or all_nodes):
-        raise click.UsageError("what is needed are nodes to drain: NODE..., --selector or --all-nodes")
+        raise click.UsageError("specify the nodes to drain: NODE..., --selector or --all-nodes")
     if all_nodes and not rolling:
         raise click.UsageError("--all-nodes requires --rolling K")
     with operation(instances, choices) as (cluster, search):

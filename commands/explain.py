@@ -44,26 +44,26 @@ Examples:
 )
 @click.argument("instances", nargs=-1, metavar="INSTANCE", shell_complete=complete_waiting_pod)
 @click.argument("pod", metavar="POD", shell_complete=complete_waiting_pod)
-@click.option("--alone", is_flag=True, help="Try the pod before all others, with the cluster as it stands.")
+@click.option("--alone", is_flag=True, help="Schedule the pod before all other pending pods.")
 @click.option(
     "--why",
     is_flag=True,
-    help="Prove why POD, or the pod group of that name, waits: what it would cost, or which rules keep it.",
+    help="Prove whether any plan can place the pod or pod group, and at what cost.",
 )
 @click.option(
     "--headline",
     is_flag=True,
-    help="With --why: stop once it is proven whether any plan places POD, before what that costs others.",
+    help="With --why: stop at the verdict, without computing the cost to other pods.",
 )
 @click.option(
     "--cores",
     metavar="N",
     type=click.IntRange(min=1),
-    help="With --why: name up to N minimal sets of rules that keep POD waiting.  [default: 1]",
+    help="With --why: find up to N minimal sets of blocking rules.  [default: 1]",
 )
 @printing(
     *("wide", "name", "json", "yaml"),
-    names="the nodes that take it, the best first",
+    names="feasible nodes, best first",
     namespace="The namespace of POD.",
 )
 @live_options
@@ -79,22 +79,20 @@ def explain(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Show why a waiting pod goes where it goes, or nowhere.
+    """Explain why a pod is pending, node by node.
 
-    POD is a name, with --namespace or as namespace/name; without either it is the only pod of that name, or
-    the one in the namespace default. Every filter is asked about every node: what is
-    missing there, by how much, and whom preemption would evict; the nearest miss comes first. The pod is
-    tried at its turn in the queue, after the pods before it were placed as kube-scheduler would place them.
-    With --why the answer is about the best round instead, and comes with its proof.
+    POD is NAMESPACE/NAME, a name with --namespace, or a unique name. The pod is tried at its turn in the
+    queue. For each node, the output lists the rejecting filters, the shortfall and the preemption victims.
+    With --why, the answer covers all possible plans and includes a proof.
     """
     from ..api import rounds
     from ..framework.runs.pod_names import full_name
 
     if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
-        raise click.UsageError("what is needed is one INSTANCE and one POD, in this order")
+        raise click.UsageError("expected one INSTANCE and one POD, in this order")
     if why:
         if alone:
-            raise click.UsageError("--why and --alone do not go together")
+            raise click.UsageError("--why and --alone cannot be combined")
         search = search_keywords(choices)
         [(cluster, _)] = clusters(instances, choices)
         in_namespace = printing.namespace is not None and "/" not in pod
@@ -108,11 +106,11 @@ def explain(
         return
     for option, given in (("--headline", headline), ("--cores", cores is not None)):
         if given:
-            raise click.UsageError(f"{option} goes with --why only")
+            raise click.UsageError(f"{option} requires --why")
     limits = limits_of(choices)
     for name in _OF_A_SEARCH:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
-            raise click.UsageError(f"--{name.replace('_', '-')} goes with --why only")
+            raise click.UsageError(f"--{name.replace('_', '-')} requires --why")
     [(cluster, _)] = clusters(instances, choices)
     name = full_name(cluster.snapshot, pod, printing.namespace)
     with observed() as progress:

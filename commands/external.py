@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .options import FiniteRange, given, options
+from .options import Duration, FiniteRange, given, options
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,8 +21,8 @@ scheduler_options = options(
     ),
     click.option(
         "--scheduler-timeout",
-        metavar="SECONDS",
-        type=FiniteRange(min=0, min_open=True),
+        metavar="DURATION",
+        type=Duration(FiniteRange(min=0, min_open=True)),
         default=60.0,
         show_default=True,
         help="Time that --scheduler gets for each instance.",

@@ -35,8 +35,10 @@ Examples:
 @click.option(
     "--count", type=click.IntRange(min=1), metavar="N", help="Stop at N copies.  [default: as many as fit]"
 )
-@click.option("--evict", is_flag=True, help="Let less important pods be evicted, within the limits given.")
-@click.option("--ignore-pending", is_flag=True, help="Leave the pods out that wait in the input.")
+@click.option(
+    "--evict", is_flag=True, help="Allow preemption of lower-priority pods, within the eviction limits."
+)
+@click.option("--ignore-pending", is_flag=True, help="Ignore the pending pods in the input.")
 @printing("wide", "name", "json", "yaml", names="the nodes that take copies")
 @search_options
 @live_options
@@ -50,16 +52,15 @@ def fit(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Show how many copies of a pod fit, or of a gang.
+    """Count how many more copies of a pod or gang fit.
 
-    The most by proof stands beside what kube-scheduler reaches placing one copy after another, and why the
-    next one fits nowhere. Waiting pods of the same priority or a higher one come first. Nothing is evicted
-    without --evict.
+    Shows the maximum, the number that kube-scheduler reaches, and why the next copy does not fit. Pending
+    pods of the same or a higher priority come first. No pod is evicted without --evict.
     """
     from ..api import rounds
 
     if limits_of(choices).evictions == 0 and evict:
-        raise click.UsageError("--evict and --no-evictions do not go together")
+        raise click.UsageError("--evict and --no-evictions cannot be combined")
     if template == "-" and "-" in instances:
         raise click.UsageError("standard input (-) can be read only once")
     with operation(instances, choices) as (cluster, search):

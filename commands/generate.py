@@ -73,7 +73,7 @@ Examples:
 """,
 )
 @click.argument("family", required=False, metavar="[FAMILY]", shell_complete=complete_family)
-@click.option("--list", "listed", is_flag=True, help="List the families, or the knobs of FAMILY.")
+@click.option("--list", "listed", is_flag=True, help="List the families, or the parameters of FAMILY.")
 @click.option(
     "--seed",
     type=click.IntRange(min=0),
@@ -82,36 +82,38 @@ Examples:
     show_default=True,
     help="The same seed gives the same round.",
 )
-@click.option("--nodes", metavar="N", help="How many nodes; short for --set nodes=N.")
+@click.option("--nodes", metavar="N", help="Number of nodes; short for --set nodes=N.")
 @click.option(
     "--set",
     "knobs",
-    metavar="KNOB=VALUE",
+    metavar="NAME=VALUE",
     multiple=True,
     shell_complete=complete_knob,
-    help="Another value than the default of a knob; may be repeated.",
+    help="Set a parameter. May be repeated.",
 )
 @click.option(
     "--count",
     type=click.IntRange(min=1),
     metavar="K",
-    help="K rounds, of this seed and those that follow, as files in the folder that -o names.",
+    help="Write K instances with consecutive seeds to the folder given by -o.",
 )
 @click.option(
     "-o",
     "--output",
+    "--output-file",
     metavar="FILE|DIR",
     default="-",
     show_default=True,
-    help="Where to write: .json is JSON, .gz is packed, `-` is standard output; with --count, a folder.",
+    help="Output file (.json for JSON, .gz to compress, `-` for standard output), or a folder with --count.",
 )
 @click.option(
     "--format",
+    "--output-format",
     "form",
     type=click.Choice(_FORMS),
-    help="YAML or JSON.  [default: as the file's name says, else YAML]",
+    help="Output format.  [default: from the file name, else YAML]",
 )
-@click.option("--force", is_flag=True, help="Write files of a folder anew that are there already.")
+@click.option("--force", is_flag=True, help="With --count: overwrite existing files.")
 @voice_options
 def generate(
     family: str | None,
@@ -124,11 +126,10 @@ def generate(
     form: str | None,
     force: bool,
 ) -> None:
-    """Make rounds of a family by seed, as plain manifests.
+    """Generate synthetic clusters from a seed.
 
-    What an API server accepts and every other command reads. Without FAMILY the families are listed, with
-    --list the knobs of one (docs/generators.md says how everything is distributed). With --count the names of
-    the files are printed.
+    The output is ordinary Kubernetes manifests. Without FAMILY, lists the families. See docs/generators.md
+    for the distributions.
     """
     from ..instances.generators.registry import FAMILIES, family_of, generate
     from ..reports.families import families_report, knobs_report
@@ -138,14 +139,14 @@ def generate(
     stray = next((option for name, option in _OF_A_ROUND.items() if given(name)), None)
     if family is None:
         if stray is not None:
-            words = f"{stray} goes with a FAMILY; `kubestow generate` without options lists them"
+            words = f"{stray} requires a FAMILY; `kubestow generate` without options lists them"
             raise click.UsageError(words)
         show(families_report(FAMILIES.values()), sys.stdout)
         return
     chosen = family_of(family)
     if listed:
         if stray is not None:
-            raise click.UsageError(f"{stray} does not go with --list")
+            raise click.UsageError(f"{stray} cannot be combined with --list")
         show(knobs_report(chosen), sys.stdout)
         return
     if output in _FORMATS:
@@ -154,7 +155,7 @@ def generate(
             words if output in _FORMS else f"-o is a file or folder, not a format: {output!r}"
         )
     if force and count is None:
-        raise click.UsageError("--force goes with --count")
+        raise click.UsageError("--force requires --count")
     texts = [*([f"nodes={nodes}"] if nodes is not None else ()), *knobs]
     values: dict[str, Any] = {}
     for name, text in map(_split, texts):
@@ -183,5 +184,5 @@ def generate(
 def _split(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not equals:
-        raise click.BadParameter(f"{text!r}: what is needed is KNOB=VALUE", param_hint="'--set'")
+        raise click.BadParameter(f"{text!r}: expected NAME=VALUE", param_hint="'--set'")
     return name.strip().replace("-", "_"), value.strip()

@@ -34,6 +34,25 @@ class Cli(CommandGroup):
 
     _ends_process = False
 
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._sections: dict[str, tuple[click.Command, ...]] = {}
+
+    def add_section(self, title: str, *commands: click.Command) -> None:
+        """Add commands that the help lists under one heading."""
+        self._sections[title] = commands
+        for command in commands:
+            self.add_command(command)
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the commands by task, with their full summaries."""
+        width = max(map(len, self.commands), default=0)
+        for title, commands in self._sections.items():
+            with formatter.section(title):
+                formatter.write_dl(
+                    [(f"{c.name:{width}}", c.get_short_help_str(sys.maxsize)) for c in commands]
+                )
+
     def main(
         self,
         args: Sequence[str] | None = None,
@@ -178,7 +197,7 @@ def _failed(error: Exception) -> int:
 
     traceback.print_exception(error)
     if isinstance(error, InternalError) and error.dump:
-        complain(f"what a developer needs to see it again is in {_dump(error.dump)}")
+        complain(f"the data to reproduce it is in {_dump(error.dump)}")
     complain("this is a bug in kubestow, not in your input")
     return BUG
 

@@ -11,7 +11,7 @@ import click
 
 from .group import before_a_plan
 from .live import target_of, wants_live
-from .options import options
+from .options import Duration, options
 from .voice import is_verbose, news, note, observed, progress_told
 
 if TYPE_CHECKING:
@@ -139,12 +139,12 @@ input_options = options(
     click.option(
         "--now", metavar="TIME", callback=parse_now, help="Time of the round.  [default: newest in the input]"
     ),
-    click.option("--expand", is_flag=True, help="Make pending pods of workloads that have none."),
+    click.option("--expand", is_flag=True, help="Create the missing pods of workloads as pending pods."),
     click.option(
         "--feature-gates",
         metavar="NAME=false,...",
         default="",
-        help="Switch off what the input uses.",
+        help="Set feature gates, such as Name=false.",
     ),
     detected_version_option,
     click.option(
@@ -157,11 +157,12 @@ input_options = options(
     ),
     click.option(
         "--format",
+        "--input-format",
         "input_format",
         type=click.Choice(["manifests", OPENB]),
         default="manifests",
         show_default=True,
-        help="What the input is; openb takes two files, NODES.csv and PODS.csv (docs/openb.md).",
+        help="Input format. openb takes two files, NODES.csv and PODS.csv (docs/openb.md).",
     ),
     click.option(
         "--format-options",
@@ -201,21 +202,22 @@ limit_options = options(
         metavar="[NAMESPACE:]SELECTOR",
         multiple=True,
         callback=parse_pods,
-        help="Pods that stay, by their labels as in -l; NAMESPACE: for all of a namespace. May be repeated.",
+        help="Never evict pods that match this selector; NAMESPACE: matches a whole namespace. May be "
+        "repeated.",
     ),
 )
 effort_options = options(
     click.option(
         "--time-limit",
-        type=float,
-        metavar="SECONDS",
+        type=Duration(),
+        metavar="DURATION",
         default=60.0,
         show_default=True,
-        help="For all but reading; when it is up, the best plan so far is the answer (docs/model.md).",
+        help="Return the best plan found in this time, such as 30, 30s or 5m. Excludes loading.",
     ),
-    click.option("--workers", type=int, metavar="N", help="Threads of the solver.  [default: all cores]"),
+    click.option("--workers", type=int, metavar="N", help="Solver threads.  [default: all cores]"),
     click.option(
-        "--seed", type=int, metavar="N", default=0, show_default=True, help="Seed of the solver's search."
+        "--seed", type=int, metavar="N", default=0, show_default=True, help="Random seed of the search."
     ),
 )
 work_limit_option = click.option(
@@ -229,7 +231,7 @@ prefer_option = click.option(
     type=click.Choice(["none", "scores", "pack", "spread"]),
     default="none",
     show_default=True,
-    help="What to prefer among plans that are equal in all else.",
+    help="Tie-breaker among otherwise equal plans.",
 )
 weight_option = click.option(
     "--weight-by",
@@ -245,7 +247,7 @@ search_options = options(
         type=click.Choice(["local", "dask"]),
         default="local",
         show_default=True,
-        help="Where independent parts run: processes of this machine, or a Dask cluster (docs/studies.md).",
+        help="Solve independent components in local processes or on Dask (docs/studies.md).",
     ),
     click.option(
         "--dask",
@@ -277,7 +279,7 @@ def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list
             )
         return [" ".join(arguments)]
     if choices["format_options"]:
-        raise click.UsageError("--format-options goes with --format openb only")
+        raise click.UsageError("--format-options requires --format openb")
     if arguments:
         return list(arguments)
     from ..instances import catalogue
@@ -383,7 +385,7 @@ def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:
     evictions = choices["max_evictions"]
     if choices["no_evictions"]:
         if evictions:
-            raise click.UsageError(f"--no-evictions and --max-evictions {evictions} do not go together")
+            raise click.UsageError(f"--no-evictions and --max-evictions {evictions} cannot be combined")
         evictions = 0
     return EvictionLimits(evictions, choices["max_violations"], choices["never_evict"])
 

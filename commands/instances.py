@@ -22,12 +22,12 @@ Examples:
 """,
 )
 @click.argument("name", required=False, shell_complete=complete_instance)
-@click.option("--path", is_flag=True, help="Print where the file is.")
+@click.option("--path", is_flag=True, help="Print the file path.")
 @printing("name", "json", "yaml", names="the names of instances, not of scenarios")
 def instances(name: str | None, path: bool, printing: Printing) -> None:
-    """List what is bundled, or tell the story of one of them.
+    """List or describe the bundled examples.
 
-    NAME is that of an instance, for most commands, or of a scenario, for `kubestow simulate`.
+    NAME is an instance, or a scenario for `kubestow simulate`.
     """
     from ..instances import catalogue, scenarios
     from ..reports.catalogue import list_report, scenario_report, story_report

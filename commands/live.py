@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from ..instances.live.cluster import Target
 
 cluster_options = options(
-    click.option("--context", metavar="NAME", help="A context of kubectl's.  [default: the current one]"),
-    click.option("--kubeconfig", metavar="FILE", help="kubectl's configuration.  [default: as kubectl]"),
+    click.option("--context", metavar="NAME", help="The kubeconfig context.  [default: the current one]"),
+    click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file.  [default: as kubectl]"),
 )
 live_options = options(
     click.option(
         "--live",
         is_flag=True,
-        help="Work on the cluster that kubectl reaches, instead of an INSTANCE (docs/live.md).",
+        help="Read kubectl's current cluster instead of an INSTANCE (docs/live.md).",
     ),
     cluster_options,
 )
@@ -42,7 +42,7 @@ def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
         if arguments:
             raise click.UsageError("--live takes no INSTANCE: the cluster is the instance")
         if choices["input_format"] != "manifests":
-            raise click.UsageError(f"--live and --format {choices['input_format']} do not go together")
+            raise click.UsageError(f"--live and --format {choices['input_format']} cannot be combined")
         return True
     refuse_stray(choices)
     return False
@@ -52,7 +52,7 @@ def refuse_stray(choices: Mapping[str, Any]) -> None:
     """Refuse options that say which cluster, where it is not read."""
     for name in ("context", "kubeconfig"):
         if choices[name] and not choices["live"]:
-            raise click.UsageError(f"--{name} goes with --live only")
+            raise click.UsageError(f"--{name} requires --live")
 
 
 def target_of(choices: Mapping[str, Any]) -> Target:

@@ -16,12 +16,12 @@ move_options = options(
     click.option(
         "--delete-emptydir-data",
         is_flag=True,
-        help="Move pods with emptyDir volumes; what is in them is lost.",
+        help="Move pods with emptyDir volumes; their data is lost.",
     ),
     click.option(
         "--ignore-host-path",
         is_flag=True,
-        help="Move pods with hostPath volumes; what is in them stays behind.",
+        help="Move pods with hostPath volumes; their data stays on the old node.",
     ),
     click.option(
         "--ignore-annotations",
@@ -33,7 +33,8 @@ move_options = options(
         metavar="[NAMESPACE:]SELECTOR",
         multiple=True,
         callback=parse_pods,
-        help="Pods that stay, by their labels as in -l; NAMESPACE: for all of a namespace. May be repeated.",
+        help="Never move pods that match this selector; NAMESPACE: matches a whole namespace. May be "
+        "repeated.",
     ),
 )
 

@@ -25,6 +25,26 @@ class FiniteRange(click.FloatRange):
         return number
 
 
+class Duration(click.types.FloatParamType):
+    """Seconds, written as a number or as a duration such as `30s` or `5m`."""
+
+    def __init__(self, limits: FiniteRange | None = None) -> None:
+        self._limits = limits
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        """Return the number of seconds."""
+        try:
+            seconds = float(value)
+        except ValueError:
+            from ..models.kubernetes.base import parse_duration
+
+            try:
+                seconds = parse_duration(value)
+            except ValueError:
+                self.fail(f"{value!r} is not a duration such as 30, 30s or 5m.", param, ctx)
+        return self._limits.convert(seconds, param, ctx) if self._limits else seconds
+
+
 def options(*decorators: Callable[[F], F]) -> Callable[[F], F]:
     """Make one decorator of several, applied as if they stood under each other."""
 

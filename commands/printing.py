@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
+from .group import complain
 from .help import shared_option
 from .inputs import tell
 from .voice import news, note, voice_options
@@ -163,7 +164,7 @@ def check_second_output(option: str, path: str, output: str) -> None:
     from ..reports.output_file import STANDARD_OUTPUT, require_writable
 
     if path == STANDARD_OUTPUT and output not in ("table", "wide"):
-        raise click.UsageError(f"{option} - and -o {output} would be in one another's way on standard output")
+        raise click.UsageError(f"{option} - and -o {output} cannot both write to standard output")
     require_writable(path)
 
 
@@ -267,6 +268,7 @@ def _output_option(formats: Sequence[str], names: str) -> Callable[[F], F]:
     return shared_option(
         "-o",
         "--output",
+        "--output-format",
         type=click.Choice(formats),
         default="table",
         show_default=True,
@@ -280,18 +282,25 @@ def _namespace_option(words: str) -> Callable[[F], F]:
 
 _TABLE_OPTIONS: Final = (
     shared_option(
-        "--all", "every_row", is_flag=True, help="All rows and names, where tables would be grouped or cut."
+        "--all", "every_row", is_flag=True, help="Show every row; do not group or truncate tables."
     ),
-    shared_option("--no-headers", is_flag=True, help="Tables without titles and headings."),
+    shared_option("--no-headers", is_flag=True, help="Omit table titles and headers."),
 )
 _POD_OPTIONS: Final = (
-    _namespace_option("Rows and names of pods in this namespace only; counts and documents stay whole."),
-    shared_option("-A", "--all-namespaces", is_flag=True, help="Pods of all namespaces, as without -n."),
+    _namespace_option("Show only pods in this namespace. Totals and JSON are unaffected."),
+    shared_option("-A", "--all-namespaces", is_flag=True, help="Show pods in all namespaces (the default)."),
     shared_option(
         "-l",
         "--selector",
+        "--pod-selector",
         metavar="LABELS",
         callback=parse_labels,
-        help="Rows and names of pods with these labels only: app=web,tier!=db or 'env in (a,b)'.",
+        help="Show only pods with these labels: app=web,tier!=db or 'env in (a,b)'.",
     ),
 )
+
+
+def warn_if_format(file: str | None) -> None:
+    """Warn if `-o` names a file, but was given a value that other commands take as a format."""
+    if file in ("json", "yaml", "wide", "name", "table", "csv", "html"):
+        complain(f"warning: here -o names a file, not a format: writing ./{file}; use -o - for stdout")

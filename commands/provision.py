@@ -44,13 +44,13 @@ Examples:
     help="Node groups, a scenario with an autoscaler, Karpenter's catalogue, or bundled: three-sizes.",
 )
 @click.option(
-    "--max-price", metavar="P", help="Spend at most P, on the most important pods.  [default: no limit]"
+    "--max-price", metavar="P", help="Spend at most P, placing higher priorities first.  [default: no limit]"
 )
 @click.option("--write-changes", metavar="FILE", type=_FILE, help="Write the purchase as a file for what-if.")
 @click.option(
     "--consolidate",
     is_flag=True,
-    help="Return nodes, too, or replace them by cheaper ones: their pods move (docs/consolidate.md).",
+    help="Also remove nodes or replace them with cheaper ones (docs/consolidate.md).",
 )
 @click.option(
     "--group-label",
@@ -73,11 +73,10 @@ def provision(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Show which nodes to buy for the pods that wait.
+    """Find the cheapest new nodes for the pending pods.
 
-    The cheapest new nodes on which all of them are placed, by proof, with a bound of the price; beside it
-    what the cluster autoscaler's estimator would order. Nothing is evicted, and every filter holds
-    (docs/provision.md).
+    Shows the purchase, a lower bound on its price, and the Cluster Autoscaler's estimate. No running pod
+    moves without --consolidate. See docs/provision.md.
     """
     from ..api import changes
     from ..instances.node_groups.file import load_catalogue
@@ -89,7 +88,7 @@ def provision(
         _check_price(max_price)
     moves = _moves(choices, consolidate=consolidate)
     if consolidate and max_price is not None:
-        raise click.UsageError("--max-price does not go with --consolidate")
+        raise click.UsageError("--max-price cannot be combined with --consolidate")
     catalogue = load_catalogue(node_groups)
     result: Advice[Provision] | Advice[Consolidation]
     with operation(instances, choices) as (cluster, search):
@@ -114,7 +113,7 @@ def _moves(choices: dict[str, Any], *, consolidate: bool) -> MoveOptions:
 
     moves = moves_of(choices)
     if not consolidate and moves != MoveOptions():
-        raise click.UsageError("the options of moves go with --consolidate only")
+        raise click.UsageError("move options require --consolidate")
     return moves
 
 

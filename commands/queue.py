@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
 
 _GATES: Final = click.option(
-    "--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the scheduler has."
+    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
 )
 
 
@@ -35,10 +35,11 @@ Examples:
 @_GATES
 @kube_version_option
 def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
-    """Show which changes of a cluster wake which pods, and why.
+    """Show which cluster events requeue which pods.
 
-    CASES are files of JSON lines, gzip or not, `-` for standard input. A line {"id", "plugin", "pod", "old",
-    "new", "objects"} asks whether the change from old to new wakes the pod that the plugin rejected.
+    CASES are JSON Lines files, optionally gzipped, or `-` for standard input. Each line {"id", "plugin",
+    "pod", "old", "new", "objects"} asks whether the change from old to new requeues a pod that the plugin
+    rejected.
     """
     from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
     from ..framework.hints.verdicts import judge
@@ -76,12 +77,11 @@ Examples:
 @_GATES
 @kube_version_option
 def queue(script: str, printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
-    """Run a script through the scheduling queue, step by step.
+    """Run a script through the scheduling queue.
 
-    The table has who is where after each step.
-    SCRIPT is a JSON or YAML file, `-` for standard input, of [{"name", "objects", "trace"}]. A step of a
-    trace has a time `at` in seconds and an `op`: event (old, new), pop, fail (pod, plugins, pending), bound
-    (pod), activate (pod) or wait. Ticks and flushes run on their own.
+    Shows the queue's contents after each step. SCRIPT is a JSON or YAML list of {"name", "objects", "trace"},
+    or `-` for standard input. Each step has a time `at` in seconds and an `op`: event (old, new), pop, fail
+    (pod, plugins, pending), bound (pod), activate (pod) or wait. Ticks and flushes run automatically.
     """
     from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
     from ..framework.queue.replay import replay

@@ -35,19 +35,17 @@ Examples:
     "--goal",
     type=click.Choice(_GOALS),
     required=True,
-    help="What moves are for (docs/rebalance.md): waiting pods, nodes emptied, a price, even or few nodes.",
+    help="Admit pending pods, empty nodes, minimise cost, or spread or pack the pods.",
 )
 @click.option("--max-moves", type=click.IntRange(min=0), metavar="N", help="Move at most N pods.")
 @click.option(
     "--least",
     type=click.Choice(["memory"]),
-    help="What breaks ties among plans with equally many moves: the memory of the pods that move.",
+    help="Among plans with equally many moves, move the least memory.",
 )
 @click.option("--price", metavar="KEY", default="", help="The label or annotation with a node's price.")
-@click.option("--frontier", is_flag=True, help="Show the best gain for each number of moves, too.")
-@click.option(
-    "--plot", metavar="FILE", help="Draw the gain against the moves: .svg, .png or .pdf; with --frontier."
-)
+@click.option("--frontier", is_flag=True, help="Also show the best result for each number of moves.")
+@click.option("--plot", metavar="FILE", help="With --frontier: plot it as .svg, .png or .pdf.")
 @move_options
 @printing("wide", "name", "json", "yaml", names="the pods that move", pods=True)
 @effort_options
@@ -65,16 +63,15 @@ def rebalance(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Move few running pods for much gain.
+    """Move running pods to admit others or free nodes.
 
-    A running pod moves if its controller makes it again on another node: evicted within its budgets, made
-    anew, bound where it passes every filter. The best gain by proof, then the fewest moves, stands beside
-    what users have today. Every step is replayed (docs/rebalance.md).
+    A move evicts a pod within its PodDisruptionBudget and binds its replacement elsewhere. Optimises the goal
+    first and the number of moves second. See docs/rebalance.md.
     """
     from ..api import changes
 
     if plot is not None and not frontier:
-        raise click.UsageError("--plot goes with --frontier only")
+        raise click.UsageError("--plot requires --frontier")
     if plot is not None:
         check_second_output("--plot", plot, printing.output)
     if goal == "cheapest" and not price:
@@ -83,7 +80,7 @@ def rebalance(
         )
     if price and goal not in ("free-nodes", "cheapest"):
         raise click.UsageError(
-            f"--price goes with --goal free-nodes or cheapest; --goal {goal} counts no price"
+            f"--price requires --goal free-nodes or cheapest; --goal {goal} counts no price"
         )
     with operation(instances, choices | {"price": price}) as (cluster, search):
         result = changes.rebalance(

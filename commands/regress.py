@@ -27,12 +27,13 @@ _judging_options = options(
         "--only",
         metavar="INSTANCE",
         multiple=True,
-        help="This instance of the suite, and no other. May be repeated.",
+        help="Run only this instance. May be repeated.",
     ),
     click.option(
         "--against",
+        "--against-install",
         metavar="PYTHON",
-        help="Another installed kubestow, to be timed in turns with this one: its interpreter or executable.",
+        help="Compare CPU time with another kubestow installation: its interpreter or executable.",
     ),
     click.option(
         "--repeats",
@@ -46,7 +47,7 @@ _judging_options = options(
         "--max-ratio",
         metavar="R",
         type=FiniteRange(min=0, min_open=True),
-        help="With --against: what this version may take, as a multiple of the other one.",
+        help="With --against: the largest allowed ratio of this version's time to the other's.",
     ),
 )
 
@@ -63,11 +64,10 @@ Examples:
 """,
 )
 def regress() -> None:
-    """Hold rounds against the best that is known of them.
+    """Compare results with best-known values.
 
-    A SUITE is a folder with suite.yaml, which names rounds, and best-known.yaml, which has the best value and
-    bound that are known of each tier of each round, for both schedulers; or `catalogue`, that of the bundled
-    instances (docs/regress.md).
+    A SUITE is a folder with suite.yaml, which lists instances, and best-known.yaml, which stores each tier's
+    best value and bound. The suite `catalogue` holds the bundled instances. See docs/regress.md.
     """
 
 
@@ -84,7 +84,7 @@ Examples:
 @printing("wide", "json", "yaml")
 @effort_options
 @scheduler_options
-@click.option("--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the input uses.")
+@click.option("--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false.")
 @detected_version_option
 def init(
     suite: str,
@@ -94,10 +94,9 @@ def init(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Make a suite of instances, and solve them for the first time.
+    """Create a suite and record its first results.
 
-    A bundled instance is named as it is, a file or folder by its path from the suite's own file. Nothing that
-    is there already is overwritten.
+    Paths are stored relative to the suite file. Existing files are never overwritten.
     """
     from ..instances.suites.create import new_suite
     from ..instances.suites.file import read_suite
@@ -133,19 +132,19 @@ Examples:
 """,
 )
 @_suite_argument
-@click.option("--update", is_flag=True, help="Write what is new or got better.")
+@click.option("--update", is_flag=True, help="Record new and improved results.")
 @click.option(
-    "--accept-worse", is_flag=True, help="With --update: write also what got worse, was changed or is gone."
+    "--accept-worse", is_flag=True, help="With --update: also record worse, changed and removed instances."
 )
 @_judging_options
 @printing("wide", "name", "json", "yaml", names="the instances that a check would not pass")
 def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **choices: Any) -> None:
-    """Solve a suite and show what is better or worse than the best that is known.
+    """Solve a suite and show the differences.
 
-    With --update what is new or better is written beside the suite; contradictions never are.
+    --update records new and improved results, but never one that contradicts a bound.
     """
     if accept_worse and not update:
-        raise click.UsageError("--accept-worse goes with --update")
+        raise click.UsageError("--accept-worse requires --update")
     from ..reports.suite_file import known_text
 
     judged = judged_suite(suite, choices)
@@ -169,10 +168,10 @@ Examples:
 @_judging_options
 @printing("wide", "name", "json", "yaml", names="the instances that do not pass")
 def check(suite: str, printing: Printing, **choices: Any) -> None:
-    """Solve a suite and fail where it is worse than the best that is known.
+    """Solve a suite and fail on a regression.
 
-    Exit code 1 where a scheduler's tiers are worse, where a value contradicts a bound, where an instance is
-    missing, changed or unknown, and where this version is slower than --max-ratio allows.
+    Exits with 1 if a result is worse or contradicts a bound, if an instance is missing, changed or new, or if
+    this version is slower than --max-ratio allows.
     """
     from ..reports.regress import failures
 

@@ -10,6 +10,7 @@ import click
 
 from .help import Command
 from .inputs import OPENB, clusters, complete_instance, input_options
+from .printing import warn_if_format
 from .study_report import is_study, page_of_study
 from .voice import note, progress_told, voice_options
 
@@ -40,22 +41,23 @@ Examples:
 @click.option(
     "-o",
     "--output",
+    "--output-file",
     metavar="FILE",
     type=click.Path(dir_okay=False, allow_dash=True),
-    help="The page (HTML), `-` for standard output.",
+    help="The HTML file, or `-` for standard output.",
 )
 @click.option(
     "--instance",
     metavar="INSTANCE",
     multiple=True,
     shell_complete=complete_instance,
-    help="What the plan was made for, 'none' for a page without it; with --format openb its two files, "
-    "each with an option of its own.  [default: what the document names]",
+    help="The result's input, or 'none' to omit it. Give it twice for openb.  [default: the one that "
+    "the document names]",
 )
 @click.option(
     "--topology-key",
     metavar="LABEL",
-    help="The node label whose values are the racks.  [default: what pod groups name, else zones]",
+    help="The node label to group by.  [default: the pod groups' topology key, else the zone]",
 )
 @click.option(
     "--why",
@@ -63,19 +65,19 @@ Examples:
     metavar="FILE",
     multiple=True,
     type=click.Path(dir_okay=False, allow_dash=True),
-    help="What explain --why -o json says of a pod that waits; may be repeated.",
+    help="Include the output of explain --why -o json. May be repeated.",
 )
 @click.option("--log", metavar="FILE", type=click.Path(dir_okay=False), help="Events of simulate --log.")
 @click.option(
     "--plot",
     metavar="FILE",
     type=click.Path(dir_okay=False),
-    help="One figure for a paper, as its name ends: .svg, .png or .pdf.",
+    help="Write one figure: .svg, .png or .pdf.",
 )
 @click.option(
     "--figure",
     type=click.Choice(["utilisation", "tiers", "progress", "timeline"]),
-    help="Which one.  [default: what the document has]",
+    help="The figure to plot.  [default: depends on the document]",
 )
 @voice_options
 @input_options
@@ -90,23 +92,22 @@ def report(
     figure: str | None,
     **choices: Any,
 ) -> None:
-    """Make a page of a plan, a comparison, a study or a simulation that people look at.
+    """Render a result as a self-contained HTML page.
 
-    DOCUMENT is what `kubestow solve`, `compare` (with --against as well), `study` or `simulate` printed with
-    `-o json` or `-o yaml`, `-` for standard input, or the folder of `study --into`. The page is one file that
-    loads nothing: the cluster by zone and rack, both schedulers beside each other, what moved and why. A plan
-    is replayed on its instance first.
+    DOCUMENT is the JSON or YAML output of solve, compare, drain, rebalance, provision, what-if, study or
+    simulate, `-` for standard input, or a study folder. Plans of solve and compare are replayed on their
+    instance first.
     """
     from ..instances.parsing.documents import the_document
     from ..instances.parsing.files import read_file
     from ..reports.html.reading import WANTED, Rounds, Simulated, read_document
 
     if output is None and plot is None:
-        raise click.UsageError("what is needed is -o FILE for a page, or --plot FILE for a figure")
+        raise click.UsageError("specify -o FILE for a page, or --plot FILE for a figure")
     if [document, *instance, *whys, log].count("-") > 1:
         raise click.UsageError("standard input (-) can be read only once")
     if figure is not None and plot is None:
-        raise click.UsageError("--figure goes with --plot only")
+        raise click.UsageError("--figure requires --plot")
     if is_study(document):
         if output is None or plot or instance or log or topology_key:
             words = (
@@ -118,11 +119,11 @@ def report(
     name, content = read_file(document, "one document")
     read = read_document(name, the_document(name, content, WANTED))
     if log is not None and not isinstance(read, Simulated):
-        raise click.UsageError("--log goes with the document of kubestow simulate only")
+        raise click.UsageError("--log requires a result of kubestow simulate")
     if not isinstance(read, Rounds) and (instance or topology_key):
         raise click.UsageError("--instance and --topology-key go with a plan or a comparison only")
     if not isinstance(read, Rounds) and whys:
-        raise click.UsageError("--why goes with a plan or a comparison only")
+        raise click.UsageError("--why requires a plan or a comparison")
     solved = _solved(read, instance, choices) if isinstance(read, Rounds) else None
     timelines = _timelines(read, log)
     proven = _proven(read, whys)
@@ -137,6 +138,7 @@ def report(
 def _write(output: str, text: str) -> None:
     from ..reports.output_file import output_file
 
+    warn_if_format(output)
     with output_file(output) as file:
         file.write(text)
 

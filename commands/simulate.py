@@ -53,14 +53,17 @@ Your own cluster, for a scenario that says `cluster: {{files: [cluster.json]}}`:
     type=click.Choice(["greedy", "optimal", "both"]),
     default="greedy",
     show_default=True,
-    help="kube-scheduler's loop, or optimal rounds one after another.",
+    help="Run kube-scheduler's loop, periodic optimal rounds, or both.",
 )
 @click.option("--log", metavar="FILE", type=click.Path(dir_okay=False), help="Write all events (JSON lines).")
 @click.option(
-    "--metrics", metavar="FILE", type=click.Path(dir_okay=False), help="Write metrics, as Prometheus' text."
+    "--metrics",
+    metavar="FILE",
+    type=click.Path(dir_okay=False),
+    help="Write metrics in Prometheus text format.",
 )
 @click.option(
-    "--feature-gates", metavar="NAME=false,...", default="", help="Switch off what the scheduler has."
+    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
 )
 @detected_version_option
 @live_options
@@ -75,21 +78,20 @@ def simulate(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Run a cluster through time on a virtual clock.
+    """Simulate a cluster over time.
 
-    Pods come and go, nodes fail, an autoscaler adds some. SCENARIO is a YAML file (docs/simulate.md), `-` for
-    standard input, or the name of a bundled one; without it the first bundled one runs. With --live the
-    cluster that kubectl reaches, and its time, take the place of the scenario's own. A run with the same seed
-    is the same to the byte.
+    SCENARIO is a YAML file (docs/simulate.md), `-` for standard input, or a bundled name; the default is the
+    first bundled scenario. --live replaces the scenario's cluster and start time with those of kubectl's
+    current cluster.
     """
     from ..api import simulations
     from ..instances import scenarios
 
     if scenario is None and is_plugin():
-        raise click.UsageError("what is needed is a SCENARIO; `kubectl kubestow instances` lists some")
+        raise click.UsageError("specify a SCENARIO; `kubectl kubestow instances` lists some")
     refuse_stray(choices)
     if scenario is None and choices["live"]:
-        raise click.UsageError("what is needed beside --live is a SCENARIO: what happens, and for how long")
+        raise click.UsageError("--live requires a SCENARIO with events and a duration")
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise click.UsageError("--log and --metrics cannot be one file")
     name = scenarios.NAMES[0] if scenario is None else scenario

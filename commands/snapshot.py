@@ -11,7 +11,7 @@ from .group import INCOMPLETE, leave
 from .help import Command
 from .inputs import complete_instance, tell
 from .live import cluster_options, target_of
-from .printing import parse_namespace
+from .printing import parse_namespace, warn_if_format
 from .voice import news, note, progress_told, voice_options
 
 if TYPE_CHECKING:
@@ -42,29 +42,28 @@ Examples:
     "--namespace",
     metavar="NAME",
     callback=parse_namespace,
-    help="List the objects of this namespace only; pods of others then take no room.  [default: all]",
+    help="List only this namespace; capacity used by other namespaces then appears free.  [default: all]",
 )
 @click.option(
     "--anonymise",
     is_flag=True,
-    help="Give everything another name, so that the file can be shared; the round stays the same.",
+    help="Replace names so that the file can be shared. Scheduling results are unchanged.",
 )
 @click.option(
     "-o",
     "--output",
+    "--output-file",
     metavar="FILE",
     default="-",
     show_default=True,
-    help="Where to write; a name that ends with .gz is packed, `-` is standard output.",
+    help="Output file (.gz to compress), or `-` for standard output.",
 )
 @voice_options
 def take(file: str | None, namespace: str | None, anonymise: bool, output: str, **choices: Any) -> None:
-    """Write what plays a part of a live cluster to a file.
+    """Save a cluster's scheduling state to a file.
 
-    All other commands read it. The cluster is the one that kubectl reaches, with kubectl's credentials;
-    nothing is asked of it but lists of the kinds that are read, page by page (docs/live.md). Exit code 1 says
-    that a kind is missing that the cluster has and does not let be listed. With a FILE (or folder, `-`,
-    bundled instance), the snapshot is made of that.
+    Lists the resources that affect scheduling, with kubectl's credentials (docs/live.md). Exits with 1 if
+    RBAC forbids listing one of them. Given a FILE, folder or bundled instance, reads that instead.
     """
     from ..instances import catalogue
     from ..instances.anonymous.secrets import without_secrets
@@ -72,6 +71,7 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
     from ..instances.raw_objects import raw_objects
     from ..reports.snapshot_file import snapshot_file
 
+    warn_if_format(output)
     fetch: Fetch | None = None
     with ExitStack() as stack:
         objects: Iterable[dict[str, Any]]
@@ -108,7 +108,7 @@ def _check_no_cluster(namespace: str | None, choices: Mapping[str, Any]) -> None
     given = {"namespace": namespace, **choices}
     for name, value in given.items():
         if value:
-            raise click.UsageError(f"--{name} goes with a live cluster only, not with a FILE")
+            raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")
 
 
 def _tell(unserved: Sequence[str], notes: Sequence[str], forbidden: Sequence[str]) -> None:

@@ -49,23 +49,23 @@ Examples:
     type=click.Choice(["optimal", "greedy"]),
     default="optimal",
     show_default=True,
-    help="The best plan, or what kube-scheduler would do.",
+    help="Find the optimal plan, or reproduce kube-scheduler's.",
 )
 @click.option(
     "--show",
     type=click.Choice(["plan", "topology"]),
     default="plan",
     show_default=True,
-    help="The plan as tables, or a picture of the racks: who is where, and which devices are taken.",
+    help="Show tables, or a diagram of pods and devices by topology domain.",
 )
 @click.option(
     "--topology-key",
     metavar="LABEL",
-    help="The node label whose values are the racks.  [default: what pod groups name, else zones]",
+    help="The node label to group by.  [default: the pod groups' topology key, else the zone]",
 )
 @click.option("--export-model", metavar="FILE", help="Write a tier's model: .mps, or CP-SAT's .pb or .pbtxt.")
 @click.option("--export-tier", metavar="TIER", help="The tier to export.  [default: the first]")
-@printing("wide", "name", "json", "yaml", names="the pods that are left out", pods=True)
+@printing("wide", "name", "json", "yaml", names="unscheduled pods", pods=True)
 @weight_option
 @search_options
 @work_limit_option
@@ -79,16 +79,16 @@ def solve(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Plan the best scheduling round of a cluster.
+    """Find the optimal placement of the pending pods.
 
-    Every tier of the objective has its value, its bound and whether it is proven. Without an INSTANCE the
-    first bundled one is solved, or kubectl's cluster by `kubectl kubestow solve`. With several, each is a
-    round of its own, and one line in JSON.
+    Reports a value and a bound for each tier of the objective. Without an INSTANCE, solves the first bundled
+    example; `kubectl kubestow solve` reads the current cluster. Several instances are solved separately, and
+    give one line of JSON each.
     """
     from ..api import rounds
 
     if topology_key is not None and show != "topology":
-        raise click.UsageError("--topology-key goes with --show topology only")
+        raise click.UsageError("--topology-key requires --show topology")
     export = {name: choices[name] for name in ("export_model", "export_tier")}
     if export["export_tier"] and not export["export_model"]:
         raise click.UsageError("--export-tier requires --export-model")

@@ -68,15 +68,14 @@ Examples:
 @work_limit_option
 @input_options
 def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
-    """Solve many instances with both schedulers, as one table.
+    """Solve many instances with both schedulers.
 
-    It has values, bounds, gaps and seconds. As many instances as there are workers are solved at a time, each
-    with one thread, on this machine or on a Dask cluster; the time limit is for each of them. An instance
-    that cannot be read or solved has a row with the reason, and the exit code is 1. Ctrl-C ends the study
-    with the rows that are done. With --live the cluster as it is now is one more instance, the last.
+    Tabulates values, bounds, gaps and times. Each worker solves one instance at a time, and the time limit
+    applies to each instance. A failed instance gets an error row, and the exit code is 1. Ctrl-C prints the
+    finished rows. --live adds the current cluster as the last instance.
 
-    With --into the one argument is a study file: instances, schedulers, variants and seeds. Each of its runs
-    is kept in the folder when it is done, and `kubestow study-report` has the statistics.
+    With --into, the argument is a study file of instances, schedulers, variants and seeds. Each run is saved
+    when it finishes; `kubestow study-report` computes the statistics.
     """
     if choices["into"] is not None:
         with _interrupts_noted() as interrupted:
@@ -122,7 +121,7 @@ def _loaded(
 
     live = choices["live"] or (is_plugin() and not instances)
     if not instances and not live:
-        raise click.UsageError("what is needed is an INSTANCE, or --live")
+        raise click.UsageError("specify an INSTANCE or --live")
     if not live:
         refuse_stray(choices)
     of_files = {**choices, "live": False, "context": None, "kubeconfig": None}

@@ -29,18 +29,18 @@ into_options = options(
         "--into",
         metavar="DIR",
         type=click.Path(file_okay=False),
-        help="Run a study file into this folder, run by run; again to go on after any end (docs/studies.md).",
+        help="Run a study file and save each run in this folder. Repeat to resume (docs/studies.md).",
     ),
     click.option(
         "--resume", is_flag=True, help="With --into: continue a study, even one of another version."
     ),
-    click.option("--retry-errors", is_flag=True, help="With --into: do runs that failed once more."),
+    click.option("--retry-errors", is_flag=True, help="With --into: repeat failed runs."),
     click.option(
         "--rows",
         type=click.Choice(["parquet", "csv"]),
         default="parquet",
         show_default=True,
-        help="With --into: how rows are kept.",
+        help="With --into: the storage format.",
     ),
 )
 
@@ -59,7 +59,7 @@ def study_into(
     if len(files) != 1:
         raise click.UsageError(f"--into takes one study file, not {len(files)}")
     if printing.output == "csv":
-        raise click.UsageError("-o csv does not go with --into: --rows csv keeps rows as CSV")
+        raise click.UsageError("-o csv cannot be combined with --into: --rows csv keeps rows as CSV")
     _refuse_what_the_file_says()
     search = replace(SolveOptions(), **_engine(choices))
     quiet = is_quiet()
@@ -83,7 +83,7 @@ def refuse_stray_options() -> None:
     """Refuse options that go with --into where there is none."""
     for name in ("rows", "resume", "retry_errors"):
         if given(name):
-            raise click.UsageError(f"--{name.replace('_', '-')} goes with --into only")
+            raise click.UsageError(f"--{name.replace('_', '-')} requires --into")
 
 
 def _engine(choices: dict[str, Any]) -> dict[str, Any]:
@@ -95,11 +95,13 @@ def _refuse_what_the_file_says() -> None:
     for param in click.get_current_context().command.params:
         name = param.name or ""
         if name not in (*_BESIDE, *_OUTPUT) and param.expose_value and given(name):
-            raise click.UsageError(f"{param.opts[0]} does not go with --into: the study file says it")
+            raise click.UsageError(
+                f"{param.opts[0]} cannot be combined with --into: set it in the study file"
+            )
 
 
 def _leave(session: StudySession) -> None:
     if session.interrupted:
-        leave(INTERRUPTED, "interrupted; the same command goes on from here")
+        leave(INTERRUPTED, "interrupted; repeat the command to resume")
     if session.failed:
         leave(INCOMPLETE, f"{session.failed} of {session.total} runs failed")

@@ -33,14 +33,14 @@ Examples:
 )
 @click.argument("folder", metavar="DIR", type=click.Path(exists=True, file_okay=False))
 @click.option(
-    "--plot", metavar="FILE", type=click.Path(dir_okay=False), help="One figure: .svg, .png or .pdf."
+    "--plot", metavar="FILE", type=click.Path(dir_okay=False), help="Write one figure: .svg, .png or .pdf."
 )
 @click.option(
     "--figure",
     type=click.Choice(["survival", "profiles", "gaps"]),
     default="survival",
     show_default=True,
-    help="Which one.",
+    help="The figure to plot.",
 )
 @click.option(
     "--confidence",
@@ -48,7 +48,7 @@ Examples:
     default=0.95,
     show_default=True,
     metavar="SHARE",
-    help="Of the intervals.",
+    help="Confidence level of the intervals.",
 )
 @click.option(
     "--resamples",
@@ -56,7 +56,7 @@ Examples:
     default=2000,
     show_default=True,
     metavar="N",
-    help="Of the bootstrap.",
+    help="Number of bootstrap resamples.",
 )
 @click.option(
     "--seed",
@@ -64,15 +64,14 @@ Examples:
     default=0,
     show_default=True,
     metavar="N",
-    help="Of the bootstrap.",
+    help="Random seed of the bootstrap.",
 )
 @printing("markdown", "latex", "html", "csv", "json", "yaml")
 def study_report(folder: str, plot: str | None, figure: str, printing: Printing, **choices: Any) -> None:
-    """Print the statistics of a study's folder.
+    """Print the statistics of a study.
 
-    The share of instances where greedy is optimal, how far it is behind by tier and family with confidence
-    intervals, variants against each other with a sign test, time to proof, and performance profiles. DIR is
-    what `kubestow study --into DIR` wrote, or writes still. With --plot a figure is drawn as well.
+    Reports how often greedy is optimal, its gaps with confidence intervals, sign tests between variants, time
+    to proof and performance profiles. DIR is the folder of a finished or running `study --into`.
     """
     from ..reports.study_statistics import statistics_report
     from ..studies.report import report_of

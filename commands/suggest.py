@@ -40,7 +40,7 @@ Examples:
 )
 @click.argument("words", nargs=-1, metavar="INSTANCE [POD|GROUP]", shell_complete=complete_waiting_pod)
 @click.option(
-    "--all-pending", is_flag=True, help="All pods that the best plan leaves out; alike ones as one."
+    "--all-pending", is_flag=True, help="Answer for each class of pods that the best plan leaves unscheduled."
 )
 @click.option(
     "--alternatives",
@@ -48,12 +48,12 @@ Examples:
     default=3,
     show_default=True,
     metavar="N",
-    help="At most N suggestions, each cheaper than those before in some kind of step.",
+    help="Show at most N suggestions, each cheaper than the earlier ones in some kind of step.",
 )
 @click.option(
     "--others-may-wait",
     is_flag=True,
-    help="Let others be left out or evicted that the best plan places or leaves alone.",
+    help="Allow other pods to be evicted or left unscheduled.",
 )
 @click.option("--costs", metavar="FILE", type=_FILE, help="Costs and limits of steps (docs/suggest.md).")
 @click.option(
@@ -83,11 +83,11 @@ def suggest(
     printing: Printing,
     **choices: Any,
 ) -> None:
-    """Find the least change after which a waiting pod, or a pod group, is placed.
+    """Find the cheapest change that lets a pending pod run.
 
-    The cheapest sets of steps of a menu, such as to tolerate a taint, to lower a request or to add a node,
-    after which the best plan of the changed cluster places it, and leaves no other pod worse off. Each
-    is solved and replayed, and comes as kubectl commands and as changes for `kubestow what-if`.
+    Combines steps such as tolerating a taint, lowering a request or adding a node, so that an optimal plan
+    places the pod or pod group and no other pod is worse off. Each suggestion is solved, replayed and printed
+    as kubectl commands.
     """
     from ..api import changes
     from ..instances.node_groups.templates import load_templates
@@ -127,7 +127,7 @@ def _split(
     instances, name = (words, None) if all_pending else (words[:-1], words[-1] if words else None)
     inputs = instance_names(instances, choices) if instances or wants_live(instances, choices) else ()
     if (name is None) is not all_pending or len(inputs) != 1:
-        raise click.UsageError("what is needed is one INSTANCE, and one POD or GROUP or --all-pending")
+        raise click.UsageError("expected one INSTANCE, and one POD or GROUP or --all-pending")
     return instances, name
 
 

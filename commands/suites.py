@@ -60,7 +60,7 @@ def judged_suite(argument: str, choices: Mapping[str, Any]) -> JudgedSuite:
 
     against, only = choices["against"], choices["only"]
     if against is None and choices["max_ratio"] is not None:
-        raise click.UsageError("--max-ratio goes with --against")
+        raise click.UsageError("--max-ratio requires --against")
     suite = load_suite(argument)
     known = load_known(suite.known_file)
     unknown = [name for name in only if name not in {each.name for each in suite.instances}]

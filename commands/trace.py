@@ -31,10 +31,10 @@ Examples:
 @live_options
 @input_options
 def trace(instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
-    """Show the greedy baseline pod by pod, as kube-scheduler goes.
+    """Show kube-scheduler's decisions cycle by cycle.
 
-    A row for each cycle, in queue order: where the pod goes, or why nowhere. In JSON, where each instance is
-    one line, there are every node's rejection, every score and every victim.
+    Prints one row per scheduling cycle, in queue order. The JSON output, one line per instance, adds every
+    rejection, score and victim.
     """
     from ..api import rounds
 

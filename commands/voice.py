@@ -31,7 +31,7 @@ _VERBOSE: Final = "kubestow.verbose"
 def _note_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
     ctx.meta[f"kubestow.{param.name}"] = value
     if is_quiet() and is_verbose():
-        raise click.UsageError("--quiet and --verbose do not go together", ctx)
+        raise click.UsageError("--quiet and --verbose cannot be combined", ctx)
     return value
 
 
@@ -44,7 +44,7 @@ def voice_options(function: F) -> F:
             is_flag=True,
             expose_value=False,
             callback=_note_flag,
-            help="No progress and no notes on stderr.",
+            help="Suppress progress and notes on stderr.",
         ),
         shared_option(
             "-v",
@@ -52,7 +52,7 @@ def voice_options(function: F) -> F:
             is_flag=True,
             expose_value=False,
             callback=_note_flag,
-            help="Also what is read, how the search goes, and what was checked.",
+            help="Log loading, search and replay details.",
         ),
     )
     for decorator in reversed(decorators):

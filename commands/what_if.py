@@ -39,23 +39,23 @@ def _repeated(name: str, metavar: str, words: str, kind: click.Path | None = Non
 
 
 change_options = options(
-    _repeated("add-nodes", "GROUP=N", "Copies of a node group's template, or of a node: like:NODE=N."),
+    _repeated("add-nodes", "GROUP=N", "Add nodes from a node group, or copies of a node with like:NODE=N."),
     _repeated(
         "node-groups",
         "FILE",
         "Node groups, as in docs/provision.md.",
         _FILE,
     ),
-    _repeated("remove", "NODE", "A node is gone; pods with a controller are made again."),
-    _repeated("cordon", "NODE", "A node takes no more pods."),
-    _repeated("uncordon", "NODE", "A node takes pods again."),
-    _repeated("delete", "POD", "A pod is gone at once; one with a controller is made again."),
-    _repeated("zone-down", "ZONE", "All nodes of a zone are gone; LABEL=VALUE for another label."),
+    _repeated("remove", "NODE", "Remove a node; controllers recreate its pods."),
+    _repeated("cordon", "NODE", "Cordon a node."),
+    _repeated("uncordon", "NODE", "Uncordon a node."),
+    _repeated("delete", "POD", "Delete a pod immediately; its controller recreates it."),
+    _repeated("zone-down", "ZONE", "Remove all nodes of a zone, or those with LABEL=VALUE."),
     _repeated("outage", "ZONE", "Like --zone-down, but the nodes stay, unreachable and tainted."),
-    _repeated("scale", "KIND/NAME=N", "Another number of copies: deploy/web=20, sts/shop/db=5."),
-    _repeated("set", "KIND/NAME:PATH=VALUE", "Another value: pod/shop/web-0:spec.priority=9; null for none."),
-    _repeated("profile", "FILE", "Another KubeSchedulerConfiguration.", _FILE),
-    _repeated("scenario", "FILE", "Changes from a file, as a scenario of their own.", _FILE),
+    _repeated("scale", "KIND/NAME=N", "Scale a workload: deploy/web=20, sts/shop/db=5."),
+    _repeated("set", "KIND/NAME:PATH=VALUE", "Set a field: pod/shop/web-0:spec.priority=9. null removes it."),
+    _repeated("profile", "FILE", "Use this KubeSchedulerConfiguration.", _FILE),
+    _repeated("scenario", "FILE", "Read a separate scenario from this file.", _FILE),
 )
 
 
@@ -73,18 +73,18 @@ Examples:
 )
 @several_instances
 @change_options
-@click.option("--save", metavar="FILE", type=_FILE, help="Write the changes of the options as a file.")
-@printing("wide", "name", "json", "yaml", names="the pods with another fate", pods=True)
+@click.option(
+    "--save", metavar="FILE", type=_FILE, help="Save the changes given as options to a scenario file."
+)
+@printing("wide", "name", "json", "yaml", names="the affected pods", pods=True)
 @search_options
 @live_options
 @input_options
 def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **choices: Any) -> None:
-    """Try out changes of a cluster.
+    """Compare scheduling before and after a change.
 
-    The best round before and after them, side by side: pods that start, wait, are lost or are elsewhere, and
-    every tier with its bound and proof; beside it what greedy scheduling would do. The changes that the
-    options spell are one scenario, and each --scenario file (docs/what-if.md) is another one of the same
-    cluster.
+    Solves both rounds with both schedulers, and lists the affected pods. The change options form one
+    scenario, and each --scenario file forms another. See docs/what-if.md.
     """
     from ..api import changes
     from ..reports.what_if import changed
@@ -125,7 +125,7 @@ def _change_sets(choices: dict[str, Any], save: str | None) -> list[ChangeSet]:
     if own is not None:
         found.append(own)
     elif save is not None:
-        raise click.UsageError("--save writes what the other options change; there is no such option")
+        raise click.UsageError("--save requires a change option, such as --cordon NODE")
     if not found:
-        raise click.UsageError("what is needed is a change, such as --cordon NODE, or --scenario FILE")
+        raise click.UsageError("specify a change, such as --cordon NODE, or --scenario FILE")
     return found

@@ -162,7 +162,7 @@ def _without_evictions(comparison: Comparison, view: View) -> list[RenderableTyp
     pods = [pod for pod in found.pods if view.shows(pod.pod)] if found is not None else []
     rows = [(pod.pod, pod.optimal, _place(pod.without_evictions)) for pod in pods]
     columns = ("pod", "optimal", "without evictions")
-    return section("Pods that evictions place", columns, rows, (), "pods")
+    return section("Pods placed by preemption", columns, rows, (), "pods")
 
 
 def _place(node: str | None) -> Text:

@@ -16,7 +16,7 @@ def consolidation_report(found: Consolidation) -> RenderableType:
     """Return the report: the headline, nodes bought and returned, goals, moves, pods that wait."""
     plan = found.optimal
     return Group(
-        Text.assemble((found.instance, "bold"), ": nodes to buy and to return"),
+        Text.assemble((found.instance, "bold"), ": nodes to buy and to remove"),
         Text(f"  {_headline(found)}", style="bold"),
         Text(f"  {_how(plan)}"),
         *_bought(plan),
@@ -24,7 +24,7 @@ def consolidation_report(found: Consolidation) -> RenderableType:
         *_tiers(found),
         *_moves(plan),
         *_bindings(plan),
-        *section("Pods that still wait", ("pod",), [(pod,) for pod in found.waiting], (), "pods"),
+        *section("Unscheduled pods", ("pod",), [(pod,) for pod in found.waiting], (), "pods"),
         *_unmovable(found),
         *protected_section(found.protected),
         *assumptions_section(found.assumptions),
@@ -55,7 +55,7 @@ def _bought(plan: ConsolidationPlan) -> list[RenderableType]:
 
 def _returned(plan: ConsolidationPlan) -> list[RenderableType]:
     rows = [(item.node, item.group, item.zone or "-", money(item.price)) for item in plan.returned]
-    return section("Nodes to return", ("node", "group", "zone", "price"), rows, (3,), "nodes")
+    return section("Nodes to remove", ("node", "group", "zone", "price"), rows, (3,), "nodes")
 
 
 def _tiers(found: Consolidation) -> list[RenderableType]:
@@ -80,9 +80,9 @@ def _moves(plan: ConsolidationPlan) -> list[RenderableType]:
 
 def _bindings(plan: ConsolidationPlan) -> list[RenderableType]:
     rows = [(each.pod, each.node) for each in plan.bindings]
-    return section("Waiting pods that are placed", ("pod", "node"), rows, (), "pods")
+    return section("Newly scheduled pods", ("pod", "node"), rows, (), "pods")
 
 
 def _unmovable(found: Consolidation) -> list[RenderableType]:
     rows = [(each.pod, each.node, each.reason) for each in found.unmovable]
-    return section("Pods that may not move", ("pod", "node", "why it stays"), rows, (), "pods")
+    return section("Unmovable pods", ("pod", "node", "reason"), rows, (), "pods")

@@ -63,7 +63,7 @@ def _by_name(by_name: InNameOrder, nodes: int) -> str:
     if by_name.stranded:
         parts.append(_evicted(len(by_name.stranded)))
     if by_name.refused:
-        parts.append(f"stuck at {count(len(by_name.refused), 'pod')} that budgets keep")
+        parts.append(f"stuck at {count(len(by_name.refused), 'pod')} blocked by PDBs")
     if by_name.blocked:
         parts.append(f"refused because of {count(by_name.blocked, 'pod')} that may not move")
     return "; ".join(parts)
@@ -78,7 +78,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
         (listed(each.nodes, 3), listed(each.pods, 3), why(each), ", or ".join(r.words for r in each.remedies))
         for each in answer.obstacles
     ]
-    columns = ("node", "pods", "why", "what opens it")
+    columns = ("node", "pods", "why", "remedy")
     shown = len(columns) if any(row[-1] for row in rows) else len(columns) - 1
     rows = [row[:shown] for row in rows]
     parts = section("Why no order exists", columns[:shown], rows, (), "obstacles")
@@ -131,7 +131,7 @@ def _moves(answer: Drain) -> list[RenderableType]:
     columns = ("stage", "batch", "pod", "from", "to")
     first = 0 if answer.rolling else 1
     return section(
-        "Moves, those of a batch together",
+        "Moves by batch",
         columns[first:],
         [row[first:] for row in rows],
         range(2 - first),
@@ -149,8 +149,8 @@ def _rows_of_moves(answer: Drain) -> Iterator[tuple[str, ...]]:
 def _stuck(by_name: InNameOrder) -> list[RenderableType]:
     rows = [(each.pod, each.node, f"evicted; then {each.message}") for each in by_name.stranded]
     rows += [(each.pod, each.node, f"budget {each.budget} refuses its eviction") for each in by_name.refused]
-    columns = ("pod", "node", "what stops it")
-    return section("Where the drain by name ends", columns, rows, (), "pods")
+    columns = ("pod", "node", "blocked by")
+    return section("Failures of a drain in name order", columns, rows, (), "pods")
 
 
 def _staying(answer: Drain) -> list[RenderableType]:
@@ -159,5 +159,5 @@ def _staying(answer: Drain) -> list[RenderableType]:
         for each in sorted(answer.staying, key=lambda each: not each.blocks)
     ]
     kinds = [Kind((row[0],), ("", *row[2:])) for row in rows]
-    columns = ("pod", "node", "why", "keeps the node from being empty")
+    columns = ("pod", "node", "why", "blocks the drain")
     return section("Pods that stay", columns, rows, (), "pods", kinds=kinds)

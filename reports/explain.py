@@ -87,7 +87,7 @@ def _taken(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableTyp
     ]
     columns = ("node", *view.about_node, *(("score", "made of") if scored else ()), "")
     numbers = (columns.index("score"),) if scored else ()
-    return section("Nodes that take it, the best first", columns, rows, numbers, "nodes")
+    return section("Feasible nodes, best first", columns, rows, numbers, "nodes")
 
 
 def _made_of(scores: Mapping[str, int]) -> str:
@@ -108,8 +108,8 @@ def _refused(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableT
         rows.append((view.listed(names, 4), *zone[1:], why, *more))
         blanks = ("",) * len(view.about_node)
         kinds.append(Kind(names, (*blanks, _reasons(same[0]), *("" for _ in more))))
-    columns = ("nodes", *view.about_node, "why not", *(["evictions there"] if evicting else []))
-    title = "Nodes that do not take it, the nearest first"
+    columns = ("nodes", *view.about_node, "why not", *(["preemption"] if evicting else []))
+    title = "Rejected nodes, nearest miss first"
     return section(title, columns, rows, (), "kinds of nodes", kinds=kinds, noun="node")
 
 

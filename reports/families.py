@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def families_report(families: Collection[Family]) -> RenderableType:
     """Return the list of families."""
     rows = [(family.name, family.title) for family in families]
-    return Group(*section("Families of rounds", ("name", "title"), rows, most=len(rows))[1:])
+    return Group(*section("Generator families", ("name", "title"), rows, most=len(rows))[1:])
 
 
 def knobs_report(family: Family) -> RenderableType:
@@ -27,8 +27,8 @@ def knobs_report(family: Family) -> RenderableType:
         (knob.name, str(knob.default), knob.values, knob.unit or "\N{EN DASH}", knob.about)
         for knob in family.knobs
     ]
-    columns = ("knob", "default", "values", "unit", "what it does")
+    columns = ("knob", "default", "values", "unit", "description")
     return Group(
         Text.assemble((family.name, "bold"), ": ", family.title),
-        *section("Knobs (--set NAME=VALUE)", columns, rows, most=len(rows)),
+        *section("Parameters (--set NAME=VALUE)", columns, rows, most=len(rows)),
     )

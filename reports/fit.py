@@ -60,7 +60,7 @@ def _nodes(found: Fit) -> list[RenderableType]:
 
 def _evictions(best: Fitting) -> list[RenderableType]:
     rows = [(e.pod, e.node, e.preemptor or "", ", ".join(e.violates)) for e in best.evictions]
-    return section("Evictions", ("pod", "node", "makes room for", "violates"), rows, (), "evictions")
+    return section("Evictions", ("pod", "node", "preemptor", "violates"), rows, (), "evictions")
 
 
 def _next(found: Fit) -> list[RenderableType]:

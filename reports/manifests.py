@@ -70,7 +70,7 @@ def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
     if others := sorted(there - set(names)):
         raise KubestowError(f"{folder}: has {others[0]}, which is none of the files to be written")
     if there and not force:
-        raise KubestowError(f"{folder}: has {min(there)} already; --force writes it anew")
+        raise KubestowError(f"{folder}: has {min(there)} already; --force overwrites it")
 
 
 def _heard(objects: Iterable[Mapping[str, Any]], watch: ProgressListener) -> Iterable[Mapping[str, Any]]:

@@ -163,7 +163,7 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         for_whom = "" if preemptor else beneficiary
         blanks = ("",) * (len(row) - 3)
         kinds.append(Kind([eviction.pod], (*blanks, for_whom, violates)))
-    columns = ("pod", *view.about_pod, "node", *view.about_node, "makes room for", "violates")
+    columns = ("pod", *view.about_pod, "node", *view.about_node, "preemptor", "violates")
     return section("Evictions", columns, rows, view.numbers, "evictions", kinds=kinds)
 
 
@@ -220,7 +220,7 @@ def left_out(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
     columns = ("blocked by", "kube-scheduler's message")
     if view.wide:
         single = [(p.pod, *view.of_pod(p.pod), ", ".join(p.blocked_by), p.message) for p in waiting]
-        return section("Left out", ("pod", *view.about_pod, *columns), single, view.numbers, "pods")
+        return section("Unscheduled pods", ("pod", *view.about_pod, *columns), single, view.numbers, "pods")
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = defaultdict(list)
     for pod in waiting:
         groups[pod.message, pod.blocked_by].append(pod.pod)
@@ -230,4 +230,4 @@ def left_out(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
     kinds = [
         Kind(pods, (listed(blocked_by), reason(message))) for (message, blocked_by), pods in groups.items()
     ]
-    return section("Left out", ("pods", *columns), rows, rest="reasons", kinds=kinds)
+    return section("Unscheduled pods", ("pods", *columns), rows, rest="reasons", kinds=kinds)

@@ -68,7 +68,7 @@ def _nodes(purchase: Purchase) -> list[RenderableType]:
         for item in purchase.bought
         for name, pods in item.nodes.items()
     ]
-    return section("What runs there", ("node", "pods", "that wait now"), rows, (1,), "nodes")
+    return section("Pods on new nodes", ("node", "pods", "names"), rows, (1,), "nodes")
 
 
 def _tiers(found: Provision) -> list[RenderableType]:
@@ -96,7 +96,7 @@ def _heuristics(found: Provision) -> list[RenderableType]:
         for item in found.heuristics
     ]
     heads = ("expander", "price", "nodes", "pods placed", "order")
-    return section("What the cluster autoscaler would order", heads, rows, (1, 2, 3))
+    return section("Cluster Autoscaler estimate", heads, rows, (1, 2, 3))
 
 
 def _order(bought: tuple[BoughtNodes, ...]) -> str:
@@ -107,7 +107,7 @@ def _order(bought: tuple[BoughtNodes, ...]) -> str:
 def _waiting(found: Provision) -> list[RenderableType]:
     reasons = {item.pod: item.message for item in found.plan.unschedulable}
     rows = [(pod, reasons.get(pod, "")) for pod in found.waiting]
-    return section("Pods that still wait", ("pod", "kube-scheduler's message"), rows, (), "pods")
+    return section("Unscheduled pods", ("pod", "kube-scheduler's message"), rows, (), "pods")
 
 
 def _refusals(found: Provision) -> list[RenderableType]:

@@ -40,9 +40,7 @@ def rebalance_report(found: Rebalance, view: View = EVERYTHING) -> RenderableTyp
 
 def protected_section(nodes: Iterable[Protected]) -> list[RenderableType]:
     """Return the table of protected nodes."""
-    return section(
-        "Protected nodes", ("node", "why it stays"), [(n.node, n.reason) for n in nodes], (), "nodes"
-    )
+    return section("Protected nodes", ("node", "reason"), [(n.node, n.reason) for n in nodes], (), "nodes")
 
 
 def _headline(found: Rebalance) -> list[RenderableType]:
@@ -145,7 +143,7 @@ def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
     bindings = [each for each in best.bindings if view.shows(each.pod)]
     rows = [(each.pod, *view.of_pod(each.pod), each.node, *view.of_node(each.node)) for each in bindings]
     columns = ("pod", *view.about_pod, "node", *view.about_node)
-    return section("Waiting pods that are placed", columns, rows, view.numbers, "pods")
+    return section("Newly scheduled pods", columns, rows, view.numbers, "pods")
 
 
 def _freed(found: Rebalance, view: View) -> list[RenderableType]:
@@ -163,5 +161,5 @@ def _unmovable(found: Rebalance, view: View) -> list[RenderableType]:
     rows = [
         (each.pod, *view.of_pod(each.pod), each.node, *view.of_node(each.node), each.reason) for each in pods
     ]
-    columns = ("pod", *view.about_pod, "node", *view.about_node, "why it stays")
-    return section("Pods that may not move", columns, rows, view.numbers, "pods")
+    columns = ("pod", *view.about_pod, "node", *view.about_node, "reason")
+    return section("Unmovable pods", columns, rows, view.numbers, "pods")

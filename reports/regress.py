@@ -41,7 +41,7 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     columns = ("instance", "scheduler", "", "tier", "best known", "now", "bound known", "bound now")
     parts = [
         Text(conclusion(result), style="bold"),
-        *section("Rounds" if wide else "What differs", columns, rows, range(4, 8), "tiers", len(rows)),
+        *section("Rounds" if wide else "Differences", columns, rows, range(4, 8), "tiers", len(rows)),
     ]
     for item in result.instances:
         parts += [
@@ -125,5 +125,5 @@ def _timing(timing: Timing) -> list[RenderableType]:
         remark = item.error or ("slower" if name in timing.slower else "")
         cells = (item.seconds, item.other_seconds, item.ratio)
         rows.append((name, *("" if cell is None else f"{cell:.2f}" for cell in cells), remark))
-    title = f"Processor seconds, medians of {timing.repeats} runs in turns"
+    title = f"CPU seconds, medians of {timing.repeats} runs in turns"
     return section(title, columns, rows, range(1, 4), "instances", len(rows))

@@ -57,7 +57,7 @@ def _verdict(answer: Suggestions) -> str:
         case "nothing":
             return "waits, and nothing in the menu helps"
         case "open":
-            return "waits; time was out before a change was found that helps"
+            return "waits; time ran out before a change was found that helps"
 
 
 def _table(answer: Suggestions) -> list[RenderableType]:
@@ -71,7 +71,7 @@ def _table(answer: Suggestions) -> list[RenderableType]:
         for number, suggestion in enumerate(answer.suggestions, start=1)
         for place, step in enumerate(suggestion.steps)
     ]
-    return section("What to change", ("", "cost", "step", "of"), rows, (0, 1), "steps")
+    return section("Suggested changes", ("", "cost", "step", "of"), rows, (0, 1), "steps")
 
 
 def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
@@ -84,7 +84,7 @@ def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
     if suggestion.left_out:
         parts.append(f"{listed(suggestion.left_out, 3)} would be left out")
     if not suggestion.cheapest:
-        parts.append("there may be something cheaper: time was out")
+        parts.append("there may be something cheaper: time ran out")
     if not suggestion.proven:
         parts.append("that the plan is a best one is not proven")
     lines: list[RenderableType] = [Text(f"\n{number}: {'; '.join(parts)}", "bold")]
@@ -103,5 +103,5 @@ def _proof(document: SuggestDocument, answer: Suggestions) -> str:
         claim += " and leaves no other pod worse off"
     if not answer.suggestions[0].cheapest:
         claim = "A cheaper one than the first may exist"
-    end = "; there is no other of fewer or cheaper kinds" if answer.complete else ""
+    end = "; there is no further alternative" if answer.complete else ""
     return f"{claim}{end}. {menu}"

@@ -23,8 +23,8 @@ _MEANING: Final[dict[Fate, tuple[str, str]]] = {
     "queues": ("be new and wait", "new, and waits"),
     "evicted": ("be evicted", "is evicted only after the change"),
     "spared": ("be spared", "is evicted only before the change"),
-    "lost": ("be lost", "is lost with its node: no controller makes it again"),
-    "removed": ("go without loss", "goes without loss"),
+    "lost": ("be lost", "is lost with its node: no controller recreates it"),
+    "removed": ("be removed", "is removed"),
     "moves": ("be elsewhere", "is on another node"),
 }
 """What becomes of a pod, as a verb and as a remark, the more important first."""
@@ -82,11 +82,11 @@ def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
     made_again = [item.pod for item in scenario.made_again]
     rows = (
         ("new nodes", scenario.new_nodes),
-        ("nodes that are gone", scenario.lost_nodes),
-        ("pods that are lost", scenario.lost),
-        ("pods that their controllers make again", view.shown(made_again)),
+        ("removed nodes", scenario.lost_nodes),
+        ("lost pods", scenario.lost),
+        ("recreated pods", view.shown(made_again)),
         ("new pods", view.shown(scenario.new_pods)),
-        ("pods that go without loss", view.shown(scenario.removed)),
+        ("removed pods", view.shown(scenario.removed)),
     )
     lines = [f"{words}: {view.listed(names)}" for words, names in rows if names]
     return [*lines, *(f"note: {note}" for note in scenario.notes)]
@@ -159,8 +159,8 @@ def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     optimal = {*scenario.pods}
     greedy = _sorted(pod for pod in scenario.greedy_pods if pod not in optimal)
     return [
-        *_table("Pods with another fate", changed(scenario), view),
-        *_table("With greedy, where that differs", greedy, view),
+        *_table("Affected pods", changed(scenario), view),
+        *_table("Affected pods with greedy, if different", greedy, view),
     ]
 
 

@@ -32,7 +32,7 @@ def why_report(document: Mapping[str, Any]) -> RenderableType:
         case "atACost":
             parts = _at_a_cost(document)
         case "placeable":
-            parts = [Text(f"{_place(document)}."), Text("What that costs others was not looked for.", "dim")]
+            parts = [Text(f"{_place(document)}."), Text("The cost to other pods was not computed.", "dim")]
         case _:
             parts = _impossible(document)
     return Group(_title(document), *parts)
@@ -84,7 +84,7 @@ def _verdict(document: Mapping[str, Any]) -> str:
         case _:
             if document.get("beside"):
                 return "has no place beside what runs; whether others that wait could help is open"
-            return "waits; time was out before it was proven why"
+            return "waits; time ran out before it was proven why"
 
 
 # -- placed --
@@ -128,15 +128,15 @@ def _paying(document: Mapping[str, Any]) -> str:
 def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
     """Return what the placement costs, and how far that is proven."""
     if tier is None and status == "OPTIMAL":
-        return "No tier gets worse: the best round could as well have it in their place."
+        return "No tier gets worse: an equally good plan places it instead."
     if tier is None:
-        return "No tier of the best plan that was found gets worse; time was out before that was proven best."
+        return "No tier of the best plan that was found gets worse; time ran out before that was proven best."
     name, best, with_it = tier["name"], tier["best"], tier["with"]
     if tier["proven"]:
         return f"{name}: {best} at best, {with_it} with it."
     bound = "" if tier["withBound"] is None else f" (bound {tier['withBound']})"
     some = "; that it costs something is proven" if tier["certain"] else ""
-    return f"{name}: {best} in the best plan found, {with_it} with it{bound}: time was out{some}."
+    return f"{name}: {best} in the best plan found, {with_it} with it{bound}: time ran out{some}."
 
 
 def place_found(document: Mapping[str, Any]) -> str:
@@ -159,9 +159,9 @@ def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
         return [Text("No rule that can be lifted keeps it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_headline(document), "bold")]
     rows = [(row["text"], row["object"], _without(row)) for row in core]
-    title = "What keeps it waiting; without any one of these it has a place"
+    title = "Blocking rules; lifting any one lets it run"
     if len(core) == 1:
-        title = "What keeps it waiting"
+        title = "Blocking rules"
     parts = section(title, _RULES, rows, (), "rules")
     every = [core, *(other["core"] for other in document.get("otherCores", ()))]
     if any(row["without"]["others"] == "lifted" for rows in every for row in rows):
@@ -177,7 +177,7 @@ def _others(document: Mapping[str, Any]) -> list[RenderableType]:
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
         rows = [(row["text"], row["object"], _without(row)) for row in other["core"]]
-        parts += section(f"Set {number} of rules that keeps it waiting", _RULES, rows, (), "rules")
+        parts += section(f"Set {number} of blocking rules", _RULES, rows, (), "rules")
     if "allCores" in document:
         more = "There is no other set." if document["allCores"] else "There may be other sets."
         parts.append(Text(f"\n{more}", "dim"))
@@ -262,7 +262,7 @@ def _counts(counts: Mapping[str, Any]) -> list[RenderableType]:
         )
         for row in counts["domains"]
     ]
-    title = f"Pods that count now, by {counts['topologyKey']} (maxSkew {counts['maxSkew']}"
+    title = f"Matching pods by {counts['topologyKey']} (maxSkew {counts['maxSkew']}"
     if len(counts["domains"]) < counts["minDomains"]:
         title += f"; fewer than {counts['minDomains']} domains: the minimum is 0"
     return section(f"{title})", ("domain", "pods", ""), rows, (1,), "domains")
@@ -280,8 +280,8 @@ def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
         )
         for row in document.get("domains", ())
     ]
-    columns = ("domain", "running", "room for", "needed", "short", "least of")
-    return section("Where it could start, the nearest miss first", columns, rows, (1, 2, 3), "domains")
+    columns = ("domain", "running", "capacity", "needed", "short", "limited by")
+    return section("Domains, nearest miss first", columns, rows, (1, 2, 3), "domains")
 
 
 def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
@@ -293,14 +293,14 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
         for row in rows
     ]
     columns = ("node", "resource", "wanted", "allocatable", "held by pods that stay", "can be free")
-    return section("The sums", columns, cells, (2, 3, 4, 5), "nodes", 10)
+    return section("Capacity", columns, cells, (2, 3, 4, 5), "nodes", 10)
 
 
 def _proof(document: Mapping[str, Any]) -> RenderableType:
     asked = count(document["roundsAsked"], "round")
     words = {
-        "counting": "The sums prove it",
-        "countingByDomain": "The sums by domain prove it",
+        "counting": "Proven by counting",
+        "countingByDomain": "Proven by counting per domain",
         "search": "The solver proves it",
     }[document["proof"]["kind"]]
-    return Text(f"\n{words}; {asked} solved to see that no rule is needless.", "dim")
+    return Text(f"\n{words}; {asked} solved to show that the set is minimal.", "dim")

@@ -1,4 +1,4 @@
-"""Objects of a round in one line each, for notebooks and tests: one verb per fact.
+"""Builders of Kubernetes objects, for notebooks and tests.
 
     cluster(
         node("a", zone="z1", cpu="2"),

@@ -1,4 +1,4 @@
-"""From what a builder has written to the object; faults are told as a reader of manifests tells them."""
+"""Convert a builder's manifest to an object, with the manifest reader's errors."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Nodes under construction."""
+"""The node builder."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class NodeBuilder:
-    """A node under construction."""
+    """An immutable builder of a Node."""
 
     doc: Document = field(default_factory=dict)
 
@@ -32,7 +32,7 @@ class NodeBuilder:
         return self._with(lambda d: d["metadata"]["labels"].update({**dict(labels), **more}))
 
     def without(self, *names: str) -> NodeBuilder:
-        """Take labels away."""
+        """Remove labels."""
         return self._with(lambda d: [d["metadata"]["labels"].pop(key(name), None) for name in names])
 
     def taint(self, name: str, value: str = "", *, effect: str = "NoSchedule") -> NodeBuilder:
@@ -41,11 +41,11 @@ class NodeBuilder:
         return self._with(lambda d: d["spec"]["taints"].append(entry))
 
     def cordoned(self) -> NodeBuilder:
-        """Take no more pods."""
+        """Mark the node unschedulable."""
         return self._with(lambda d: d["spec"].update(unschedulable=True))
 
     def image(self, name: str, *, size: int) -> NodeBuilder:
-        """Have an image of so many bytes."""
+        """Add a cached image with its size in bytes."""
         return self._with(lambda d: d["status"]["images"].append({"names": [name], "sizeBytes": size}))
 
     def declare(self, *features: str) -> NodeBuilder:
@@ -53,7 +53,7 @@ class NodeBuilder:
         return self._with(lambda d: d["status"].update(declaredFeatures=list(features)))
 
     def offer(self, resources: Mapping[str, Any] | tuple[()] = (), /, **more: str) -> NodeBuilder:
-        """Change what the node has to give: ``offer({"example.com/gpu": "8"})``."""
+        """Set allocatable resources: ``offer({"example.com/gpu": "8"})``."""
         return self._with(lambda d: d["status"]["allocatable"].update({**dict(resources), **more}))
 
     def build(self) -> Node:
@@ -64,7 +64,7 @@ class NodeBuilder:
 def node(
     name: str, *, zone: str | None = None, cpu: str = "4", memory: str = "8Gi", pods: str = "110"
 ) -> NodeBuilder:
-    """Return a node with its hostname label, and its zone's where there is one."""
+    """Return a node builder with a hostname label and an optional zone label."""
     labels = {KEYS["hostname"]: name}
     if zone is not None:
         labels[KEYS["zone"]] = zone

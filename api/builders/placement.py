@@ -1,4 +1,4 @@
-"""Where a pod under construction may go, and where it would like to be."""
+"""Hard and soft placement constraints of the pod builder."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ OWN: Final = _Own()
 
 @dataclass(frozen=True, kw_only=True)
 class PlacedDraft:
-    """A pod under construction, as far as its place goes."""
+    """The pod builder's methods for placement constraints."""
 
     doc: Document = field(default_factory=dict)
 
     def changed(self, change: Callable[[Document], object]) -> Self:
-        """Return a copy with a change of its manifest, for what has no verb."""
+        """Return a copy whose manifest is edited by a function."""
         doc = deepcopy(self.doc)
         change(doc)
         return replace(self, doc=doc)
@@ -42,7 +42,7 @@ class PlacedDraft:
         return self.changed(lambda d: d["spec"].setdefault("nodeSelector", {}).update(wanted))
 
     def nodes(self, name: str, operator: str, *values: str) -> Self:
-        """Require node affinity: one more term, of which any may hold."""
+        """Add a required node affinity term; terms are alternatives."""
         term = {"matchExpressions": [{"key": key(name), "operator": operator, "values": list(values)}]}
         return self.changed(
             lambda d: (
@@ -55,7 +55,7 @@ class PlacedDraft:
     def tolerate(
         self, name: str = "", value: str | None = None, *, effect: str = "", operator: str | None = None
     ) -> Self:
-        """Tolerate a taint; without a value any."""
+        """Tolerate a taint. If no value is given, any value matches."""
         entry = {
             "key": name,
             "effect": effect,
@@ -77,7 +77,7 @@ class PlacedDraft:
         match_label_keys: Sequence[str] = (),
         fallback: Sequence[str] = (),
     ) -> Self:
-        """Add a spread constraint; it selects the pod's own labels (at build time) unless told otherwise."""
+        """Add a topology spread constraint, which selects the pod's own labels by default."""
         entry = {
             "maxSkew": max_skew,
             "topologyKey": key(name),
@@ -132,17 +132,17 @@ class PlacedDraft:
     # -- what it would like --
 
     def wish_nodes(self, weight: int, name: str, operator: str, *values: str) -> Self:
-        """Prefer nodes."""
+        """Add a preferred node affinity term."""
         term = {"matchExpressions": [{"key": key(name), "operator": operator, "values": list(values)}]}
         return self._wish("nodeAffinity", {"weight": weight, "preference": term})
 
     def wish_beside(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
-        """Prefer domains with a pod of these labels."""
+        """Add a preferred pod affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
         return self._wish("podAffinity", {"weight": weight, "podAffinityTerm": term})
 
     def wish_apart(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
-        """Prefer domains without a pod of these labels."""
+        """Add a preferred pod anti-affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
         return self._wish("podAntiAffinity", {"weight": weight, "podAffinityTerm": term})
 
@@ -151,7 +151,7 @@ class PlacedDraft:
 
 
 def own_selectors(spec: Document, own: Document) -> None:
-    """Put the pod's labels where a verb left the choice open."""
+    """Fill unspecified selectors with the pod's own labels."""
     affinity = spec.get("affinity", {})
     entries = list(spec.get("topologySpreadConstraints", ()))
     for kind in ("podAffinity", "podAntiAffinity"):

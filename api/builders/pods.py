@@ -1,4 +1,4 @@
-"""Pods under construction."""
+"""The pod builder."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class PodBuilder(PlacedDraft):
-    """A pod under construction."""
+    """An immutable builder of a Pod."""
 
     copies: int = 0
 
@@ -34,7 +34,7 @@ class PodBuilder(PlacedDraft):
     # -- what it is --
 
     def named(self, name: str) -> PodBuilder:
-        """Have another name."""
+        """Set the name."""
         return self.changed(lambda d: d["metadata"].update(name=name))
 
     def label(self, labels: Labels = (), /, **more: str) -> PodBuilder:
@@ -42,12 +42,12 @@ class PodBuilder(PlacedDraft):
         return self.changed(lambda d: d["metadata"]["labels"].update({**dict(labels), **more}))
 
     def times(self, copies: int) -> PodBuilder:
-        """Be so many pods, `name-0`, `name-1` ..."""
+        """Set the number of copies, named `name-0`, `name-1` and so on."""
         whole("times", copies, 1)
         return replace(self, copies=copies)
 
     def owned(self, owner: str = "ReplicaSet/web") -> PodBuilder:
-        """Have a controller, `KIND/NAME`, that makes it again."""
+        """Set the controller, as `KIND/NAME`."""
         kind, slash, name = owner.partition("/")
         if not slash:
             raise KubestowError(f"owner: must be KIND/NAME, such as ReplicaSet/web, not {owner!r}")
@@ -55,7 +55,7 @@ class PodBuilder(PlacedDraft):
         return self.changed(lambda d: d["metadata"].update(ownerReferences=[reference]))
 
     def annotate(self, name: str, text: str) -> PodBuilder:
-        """Have an annotation."""
+        """Add an annotation."""
         return self.changed(lambda d: d["metadata"].setdefault("annotations", {}).update({name: text}))
 
     # -- what it asks for --
@@ -68,11 +68,11 @@ class PodBuilder(PlacedDraft):
         )
 
     def image(self, name: str) -> PodBuilder:
-        """Run an image."""
+        """Set the container image."""
         return self._container(lambda c: c.update(image=name))
 
     def host_port(self, port: int, *, protocol: str = "TCP", ip: str | None = None) -> PodBuilder:
-        """Take a port of the node."""
+        """Add a host port."""
         entry = {"containerPort": port, "hostPort": port, "protocol": protocol, "hostIP": ip}
         return self._container(lambda c: c.setdefault("ports", []).append(entry))
 
@@ -83,15 +83,15 @@ class PodBuilder(PlacedDraft):
         return self._volumes({"persistentVolumeClaim": {"claimName": name}} for name in names)
 
     def ephemeral(self, name: str) -> PodBuilder:
-        """Have a volume whose claim is made for the pod, as `<pod>-<name>`."""
+        """Add a generic ephemeral volume, whose claim is named `<pod>-<name>`."""
         return self._volumes([{"name": name, "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}])
 
     def disk(self, name: str, *, read_only: bool = False) -> PodBuilder:
-        """Have a disk of Google's cloud."""
+        """Add a GCE persistent disk."""
         return self._volumes([{"gcePersistentDisk": {"pdName": name, "readOnly": read_only}}])
 
     def volume(self, **source: Any) -> PodBuilder:
-        """Have a volume as written."""
+        """Add a volume from its manifest."""
         return self._volumes([source])
 
     def _volumes(self, sources: Iterable[Document]) -> PodBuilder:
@@ -105,11 +105,11 @@ class PodBuilder(PlacedDraft):
     # -- its rank --
 
     def priority(self, value: int) -> PodBuilder:
-        """Have a priority."""
+        """Set the priority."""
         return self._spec(priority=value)
 
     def of_class(self, name: str) -> PodBuilder:
-        """Have a priority class: its value is the pod's priority (`priority_class`)."""
+        """Set the PriorityClass (see `priority_class`)."""
         return self._spec(priorityClassName=name)
 
     def never(self) -> PodBuilder:
@@ -121,25 +121,25 @@ class PodBuilder(PlacedDraft):
         return self._spec(allowDisruptionByPriorityGreaterThanOrEqual=value)
 
     def scheduler(self, name: str) -> PodBuilder:
-        """Have a scheduler profile of this name."""
+        """Set `schedulerName`."""
         return self._spec(schedulerName=name)
 
     def member(self, group: str) -> PodBuilder:
-        """Belong to a PodGroup."""
+        """Join a PodGroup."""
         return self._spec(schedulingGroup={"podGroupName": group})
 
     def replica(self, workload: str, group: str, replica: str = "") -> PodBuilder:
-        """Belong to a replica of a group of a Workload of v1alpha1."""
+        """Join a pod group replica of a v1alpha1 Workload."""
         return self._spec(workloadRef={"name": workload, "podGroup": group, "podGroupReplicaKey": replica})
 
     def gated(self, name: str = "example.com/wait") -> PodBuilder:
-        """Have a scheduling gate."""
+        """Add a scheduling gate."""
         return self.changed(lambda d: d["spec"].setdefault("schedulingGates", []).append({"name": name}))
 
     # -- where it stands --
 
     def on(self, name: str) -> PodBuilder:
-        """Run on a node."""
+        """Bind the pod to a node."""
 
         def run(doc: Document) -> None:
             doc["spec"]["nodeName"] = name
@@ -148,30 +148,30 @@ class PodBuilder(PlacedDraft):
         return self.changed(run)
 
     def started(self, minutes: float) -> PodBuilder:
-        """Have started so many minutes before the round."""
+        """Set the start time, in minutes before the round."""
         return self.changed(lambda d: d["status"].update(startTime=ago(minutes)))
 
     def created(self, minutes: float) -> PodBuilder:
-        """Have been created so many minutes before the round."""
+        """Set the creation time, in minutes before the round."""
         return self.changed(lambda d: d["metadata"].update(creationTimestamp=ago(minutes)))
 
     def terminating(self) -> PodBuilder:
-        """Be on the way out since the time of the round."""
+        """Mark the pod as terminating."""
         return self.changed(lambda d: d["metadata"].update(deletionTimestamp=ago(0)))
 
     def nominated(self, name: str) -> PodBuilder:
-        """Have been nominated for a node."""
+        """Set the nominated node."""
         return self.changed(lambda d: d["status"].update(nominatedNodeName=name))
 
     def condition(
         self, kind: str, status: str, *, reason: str | None = None, minutes: float = 5
     ) -> PodBuilder:
-        """Have a condition since so many minutes."""
+        """Add a condition with its age in minutes."""
         entry = {"type": kind, "status": status, "reason": reason, "lastTransitionTime": ago(minutes)}
         return self.changed(lambda d: d["status"].setdefault("conditions", []).append(entry))
 
     def unschedulable(self, minutes: float = 5) -> PodBuilder:
-        """Have been tried in vain: with it the fallback criterion PreemptionFailed holds (KEP-3990)."""
+        """Mark the pod unschedulable, which meets the fallback criterion PreemptionFailed (KEP-3990)."""
         return self.condition("PodScheduled", "False", reason="Unschedulable", minutes=minutes)
 
     # -- done --
@@ -192,7 +192,7 @@ class PodBuilder(PlacedDraft):
 
 
 def pod(name: str, *, namespace: str = "default") -> PodBuilder:
-    """Return a pod that asks for nothing."""
+    """Return a pod builder without resource requests."""
     return PodBuilder(
         doc={
             "metadata": {"name": name, "namespace": namespace, "labels": {}},

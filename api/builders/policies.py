@@ -17,12 +17,12 @@ from .values import Document, ago, selector
 
 @dataclass(frozen=True, kw_only=True)
 class BudgetBuilder:
-    """A disruption budget under construction."""
+    """An immutable builder of a PodDisruptionBudget."""
 
     doc: Document = field(default_factory=dict)
 
     def disrupted(self, *names: str) -> BudgetBuilder:
-        """List pods whose disruption is paid for already."""
+        """Set `status.disruptedPods`."""
         doc = deepcopy(self.doc)
         doc["status"].setdefault("disruptedPods", {}).update(dict.fromkeys(names, ago(1)))
         return replace(self, doc=doc)
@@ -43,15 +43,15 @@ def budget(
     namespace: str = "default",
     **more: str,
 ) -> BudgetBuilder:
-    """Return a budget over the pods with these labels.
+    """Return a PodDisruptionBudget for the pods with these labels.
 
     Parameters
     ----------
     allowed : int, optional
-        How many more may go, as its status says. Without it `kubestow.cluster` counts that from the pods, as
+        The value of `disruptionsAllowed`. By default `kubestow.cluster` computes it from the pods, as
         the disruption controller does.
     min_available, max_unavailable : int or str, optional
-        How many have to stay, or may be missing: a number or a percentage. Without either one has to stay.
+        A number or a percentage. The default is `min_available=1`.
     """
     if not isinstance(labels, Mapping) and labels != ():
         words = f"labels: must be a map, such as {{'app': 'web'}}, not {labels!r}"
@@ -76,7 +76,7 @@ def priority_class(
     Parameters
     ----------
     default : bool
-        Whether it holds for pods that say nothing of their priority.
+        Whether it is the global default.
     preempts : bool
         Whether its pods may evict others.
     guard : int, optional
@@ -104,7 +104,7 @@ def group(
     parent: str | None = None,
     **spec: Any,
 ) -> PodGroup:
-    """Return a PodGroup in one domain of each key: a gang of so many at least, else the basic policy."""
+    """Return a PodGroup: a gang if a minimum count is given, and otherwise a basic group."""
     if parent is not None:
         version, spec = "v1beta1", {**_place(name, parent), **spec}
     policy: Document = {"gang": {"minCount": gang}} if gang else {"basic": {"desiredCount": desired}}
@@ -128,7 +128,7 @@ def composite(
     minutes: float | None = None,
     **spec: Any,
 ) -> CompositePodGroup:
-    """Return a CompositePodGroup: a gang of so many groups at least, else the basic policy."""
+    """Return a CompositePodGroup: a gang if a minimum count is given, and otherwise a basic group."""
     created = {} if minutes is None else {"creationTimestamp": ago(minutes)}
     return made(
         CompositePodGroup,

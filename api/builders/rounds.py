@@ -1,4 +1,4 @@
-"""Objects put together as a round, and a round as a manifest."""
+"""Assemble objects into a snapshot, and write a snapshot as manifests."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def snapshot_of(
     configuration : mapping, optional
         A KubeSchedulerConfiguration as in a file.
     release : str
-        Whose kube-scheduler: ``"1.34"``.
+        The kube-scheduler release: ``"1.34"``.
     """
     kinds: dict[type, list[Any]] = {kind: [] for kind in FIELDS}
     for item in _flat(objects):
@@ -120,7 +120,7 @@ def snapshot_of(
 
 
 def manifest(snapshot: Snapshot) -> str:
-    """Write what kubestow reads of a snapshot's objects as YAML, which it reads again as the same round."""
+    """Return a snapshot's scheduling fields as YAML that loads as the same round."""
     documents: list[Document] = [
         {"apiVersion": item.api_version, "kind": item.kind}
         | _plain(item.model_dump(by_alias=True, exclude_defaults=True))

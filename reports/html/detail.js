@@ -101,7 +101,7 @@ function aboutPod(i) {
       element("h3", {}, `With ${plan}`),
       facts([
         ["place", place(i, plan)],
-        ["makes room for", by ? (by.preemptor ? link("pod", by.preemptor) : "no pod (wasted)") : null],
+        ["preemptor", by ? (by.preemptor ? link("pod", by.preemptor) : "no pod (wasted)") : null],
         ["violates", by?.violates.join(", ")],
         [
           "evicts",

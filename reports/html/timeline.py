@@ -19,7 +19,7 @@ WAITING: Final = "pods waiting"
 BOUND: Final = "pods bound so far"
 NODES: Final = "nodes"
 EVICTED: Final = "evictions so far"
-WASTED: Final = "attempts in vain so far"
+WASTED: Final = "failed attempts so far"
 SERIES: Final = (WAITING, BOUND, NODES, EVICTED, WASTED)
 
 #: What an event changes, whatever else it says.

@@ -34,7 +34,7 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
     for name, document in documents:
         check_version(name, document)
         if not isinstance(document, dict) or "answer" not in document:
-            raise InputError(name, "", "answer", "is not there; what is needed is `explain --why -o json`")
+            raise InputError(name, "", "answer", "is missing; expected `explain --why -o json`")
         try:
             require_answer(document)
             line = headline(document)

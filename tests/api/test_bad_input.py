@@ -188,7 +188,7 @@ ASKS = {
 
 @pytest.mark.parametrize("ask", ASKS)
 def test_an_option_that_is_none_is_told_with_those_that_are(ask):
-    with pytest.raises(ks.KubestowError, match=r"^foo: is no option of the search; there are time_limit,"):
+    with pytest.raises(ks.KubestowError, match=r"^foo: unknown search option; choose from time_limit,"):
         ASKS[ask](foo=1)
 
 

@@ -82,8 +82,8 @@ def test_a_rolling_drain_has_stages_and_says_who_stays():
 @pytest.mark.parametrize(
     "options, words",
     [
-        pytest.param([], "what is needed is one INSTANCE, and the nodes after it", id="nothing"),
-        pytest.param([ORDER], "what is needed are nodes to drain", id="no node"),
+        pytest.param([], "expected one INSTANCE, and the nodes after it", id="nothing"),
+        pytest.param([ORDER], "specify the nodes to drain", id="no node"),
         pytest.param([ORDER, "--all-nodes"], "--all-nodes requires --rolling K", id="nowhere to go"),
         pytest.param([ORDER, "east-2"], "there is no such node; did you mean", id="no such node"),
         pytest.param([ORDER, "-l", "pool=old"], "no node has these labels", id="no such labels"),

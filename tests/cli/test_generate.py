@@ -98,7 +98,7 @@ def test_files_that_are_there_are_written_anew_with_force_only(tmp_path):
     file = tmp_path / "spread-0.yaml"
     first = file.read_text()
     refused = run(*words, "--nodes", 3, code=2)
-    assert f"{tmp_path}: has spread-0.yaml already; --force writes it anew" in refused.stderr
+    assert f"{tmp_path}: has spread-0.yaml already; --force overwrites it" in refused.stderr
     assert file.read_text() == first
     run(*words, "--nodes", 3, "--force")
     assert file.read_text() != first
@@ -114,19 +114,19 @@ def test_a_folder_with_other_files_is_left_alone(tmp_path):
 REFUSED = {
     "an unknown family": (("sprea",), "there is no family 'sprea'"),
     "an unknown knob": (("spread", "--set", "x=1"), "spread has no knob 'x'"),
-    "a knob without a value": (("spread", "--set", "density"), "what is needed is KNOB=VALUE"),
+    "a knob without a value": (("spread", "--set", "density"), "expected NAME=VALUE"),
     "a value out of range": (("spread", "--set", "density=2"), "density=2.0: the value must be a number"),
     "a value of another type": (("spread", "--nodes", "many"), "nodes=many: the value must be a whole"),
     "a seed below zero": (("spread", "--seed", "-1"), "-1 is not in the range"),
     "a count without a folder": (("spread", "--count", "2"), "--count takes a folder: -o DIR"),
-    "knobs without a family": (("--nodes", "3"), "--nodes goes with a FAMILY"),
-    "a seed without a family": (("--seed", "3"), "--seed goes with a FAMILY"),
-    "a format without a family": (("--list", "--format", "json"), "--format goes with a FAMILY"),
-    "a file for a list": (("spread", "--list", "-o", "x"), "-o does not go with --list"),
-    "a seed of a list": (("spread", "--list", "--seed", "0"), "--seed does not go with --list"),
+    "knobs without a family": (("--nodes", "3"), "--nodes requires a FAMILY"),
+    "a seed without a family": (("--seed", "3"), "--seed requires a FAMILY"),
+    "a format without a family": (("--list", "--format", "json"), "--format requires a FAMILY"),
+    "a file for a list": (("spread", "--list", "-o", "x"), "-o cannot be combined with --list"),
+    "a seed of a list": (("spread", "--list", "--seed", "0"), "--seed cannot be combined with --list"),
     "one knob by two options": (("spread", "--nodes", "3", "--set", "nodes=5"), "nodes is given twice"),
     "one knob twice": (("spread", "--set", "in_use=0", "--set", "in-use=1"), "in_use is given twice"),
-    "force for one file": (("spread", "--force", "-o", "x"), "--force goes with --count"),
+    "force for one file": (("spread", "--force", "-o", "x"), "--force requires --count"),
     "a folder that is a file": (("spread", "--count", "1", "-o", __file__), "cannot be a folder for files"),
 }  # fmt: skip
 

@@ -223,18 +223,14 @@ def test_without_kubectl_the_line_says_so(tmp_path, monkeypatch):
     "arguments, words",
     [
         pytest.param(["solve", NAME, "--live"], "--live takes no INSTANCE", id="Two inputs are one too many"),
-        pytest.param(["solve", NAME, "--context", "c"], "--context goes with --live only", id="No cluster"),
+        pytest.param(["solve", NAME, "--context", "c"], "--context requires --live", id="No cluster"),
         pytest.param(["trace", "--live", "--format", "openb"], "do not go together", id="No CSV"),
-        pytest.param(
-            ["study", NAME, "--context", "c"], "--context goes with --live only", id="A study of files"
-        ),
-        pytest.param(["study"], "what is needed is an INSTANCE, or --live", id="A study of nothing"),
+        pytest.param(["study", NAME, "--context", "c"], "--context requires --live", id="A study of files"),
+        pytest.param(["study"], "specify an INSTANCE or --live", id="A study of nothing"),
         pytest.param(
             ["simulate", "--live"], "beside --live is a SCENARIO", id="A cluster and nothing happens"
         ),
-        pytest.param(
-            ["simulate", "--context", "c"], "--context goes with --live only", id="A scenario's own"
-        ),
+        pytest.param(["simulate", "--context", "c"], "--context requires --live", id="A scenario's own"),
         pytest.param(["study", "--live", "--format", "openb"], "do not go together", id="A study of CSV"),
         pytest.param(["explain", "shop/web-5"], "one INSTANCE and one POD", id="A pod of no cluster"),
     ],

@@ -60,7 +60,7 @@ def test_a_study_without_instances_is_of_the_cluster(tmp_path, monkeypatch):
         monkeypatch.setenv("KUBECONFIG", config)
         result = run("study", "--context", "prod", "--workers", "1", "-o", "json")
     assert [row["instance"] for row in json.loads(result.stdout)["instances"]] == ["live:prod"]
-    assert "--context goes with --live only" in run("study", NAME, "--context", "prod", code=2).stderr
+    assert "--context requires --live" in run("study", NAME, "--context", "prod", code=2).stderr
 
 
 @needs_kubectl
@@ -73,7 +73,7 @@ def test_without_a_cluster_it_never_works_on_a_demo(tmp_path, monkeypatch, comma
 
 
 def test_a_simulation_needs_a_scenario():
-    assert "what is needed is a SCENARIO" in run("simulate", code=2).stderr
+    assert "specify a SCENARIO" in run("simulate", code=2).stderr
 
 
 @pytest.mark.parametrize(

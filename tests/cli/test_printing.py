@@ -243,7 +243,7 @@ def test_a_quiet_command_has_no_notes(command, tmp_path):
         manifest(cluster(*OBJECTS)) + "\n---\napiVersion: x.io/v1\nkind: Odd\nmetadata: {name: o}\n"
     )
     words = [command, str(file), *(["lone"] if command == "explain" else [])]
-    assert "kinds that play no part: 1 Odd" in run(*words).stderr
+    assert "ignored kinds: 1 Odd" in run(*words).stderr
     quiet = run(*words, "-q")
     assert quiet.stderr == ""
     assert quiet.stdout.splitlines()[0] == run(*words).stdout.splitlines()[0]
@@ -269,7 +269,7 @@ def test_a_verbose_command_says_what_it_read_searched_and_replayed(file):
 
 def test_quiet_and_verbose_are_one_or_the_other():
     line = run("solve", "-q", "-v", code=2).stderr
-    assert line.startswith("kubestow: error: --quiet and --verbose do not go together")
+    assert line.startswith("kubestow: error: --quiet and --verbose cannot be combined")
 
 
 TABLES = sorted(set(main.commands) - {"version", "snapshot", "exporter", "report", "generate", "regress"})

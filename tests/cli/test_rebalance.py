@@ -98,7 +98,7 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
         pytest.param([HALF, "--goal", "cheapest"], "--goal cheapest needs --price KEY", id="no price"),
         pytest.param(
             [HALF, "--goal", "admit", "--price", "example.com/price"],
-            "--price goes with --goal free-nodes or cheapest; --goal admit counts no price",
+            "--price requires --goal free-nodes or cheapest; --goal admit counts no price",
             id="a price that plays no part",
         ),
         pytest.param(
@@ -107,7 +107,7 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
             id="a price that is not there",
         ),
         pytest.param(
-            [HALF, "--goal", "admit", "--plot", "x.svg"], "--plot goes with --frontier", id="no front"
+            [HALF, "--goal", "admit", "--plot", "x.svg"], "--plot requires --frontier", id="no front"
         ),
         pytest.param([HALF, GANG, "--goal", "admit"], "rebalance takes one INSTANCE", id="two instances"),
         pytest.param(

@@ -296,7 +296,7 @@ def test_an_interrupted_suite_writes_nothing(suite, monkeypatch):
 WRONG = [
     (["check", "NOWHERE"], "is no suite: there is no"),
     (["check", "SUITE", "--only", "x"], "has no instance 'x'"),
-    (["check", "SUITE", "--max-ratio", "2"], "--max-ratio goes with --against"),
+    (["check", "SUITE", "--max-ratio", "2"], "--max-ratio requires --against"),
     (
         ["check", "SUITE", "--against", "x", "--max-ratio", "nan"],
         "'--max-ratio': 'nan' is not a finite number",
@@ -305,7 +305,7 @@ WRONG = [
         ["check", "SUITE", "--against", "x", "--max-ratio", "inf"],
         "'--max-ratio': 'inf' is not a finite number",
     ),
-    (["run", "SUITE", "--accept-worse"], "--accept-worse goes with --update"),
+    (["run", "SUITE", "--accept-worse"], "--accept-worse requires --update"),
     (["check", "SUITE", "--against", "nowhere"], "--against: nowhere is neither a Python"),
     (["init", "NOWHERE", "-"], "standard input (-) cannot be read again"),
     (["init", "NOWHERE"], "Missing argument 'INSTANCE...'"),

@@ -54,7 +54,7 @@ def test_the_instance_that_a_plan_names_is_found(name, folder):
     page = folder / "page.html"
     result = invoke("report", str(folder / name), "-o", str(page))
     assert (result.stdout, result.stderr) == ("", "")
-    assert "What is requested of the cluster" in page.read_text()
+    assert "Resource requests" in page.read_text()
 
 
 def test_each_plan_of_an_upgrade_is_replayed_by_the_rules_of_its_release(folder, monkeypatch):
@@ -112,7 +112,7 @@ def test_a_trace_of_two_files_is_an_instance():
     named = [word for file in files for word in ("--instance", file)]
     for arguments in (named, []):
         page = invoke("report", "-", "--format", "openb", *arguments, "-o", "-", text=plan)
-        assert "What is requested of the cluster" in page.stdout
+        assert "Resource requests" in page.stdout
 
 
 def test_a_simulation_has_charts_with_its_log(folder):
@@ -138,10 +138,10 @@ def test_a_figure_is_drawn_without_a_page(folder):
 @pytest.mark.parametrize(
     "arguments, told",
     [
-        pytest.param(["plan.json"], "what is needed is -o FILE", id="nothing asked for"),
+        pytest.param(["plan.json"], "specify -o FILE", id="nothing asked for"),
         pytest.param(["missing.json", "-o", "-"], "no such file", id="no such document"),
         pytest.param(["cluster.yaml", "-o", "-"], "cluster.yaml: must hold one document", id="no document"),
-        pytest.param(["plan.json", "-o", "-", "--figure", "tiers"], "goes with --plot only", id="no plot"),
+        pytest.param(["plan.json", "-o", "-", "--figure", "tiers"], "requires --plot", id="no plot"),
         pytest.param(["plan.json", "-o", "-", "--log", "log.jsonl"], "--log goes with", id="no simulation"),
         pytest.param(
             ["simulation.json", "-o", "-", "--instance", "none"],
@@ -211,4 +211,4 @@ def test_an_answer_stands_beside_the_reason_and_one_of_another_round_is_refused(
     result = invoke("report", plan, "--why", plan, "-o", str(page), code=2)
     assert "what is needed is `explain --why -o json`" in result.stderr
     result = invoke("report", str(folder / "study.json"), "--why", plan, "-o", str(page), code=2)
-    assert "--why goes with a plan or a comparison only" in result.stderr
+    assert "--why requires a plan or a comparison" in result.stderr

@@ -201,7 +201,7 @@ WRONG = [
     (
         "what the file says",
         ["good.yaml", "--into", "out", "--time-limit", "3"],
-        "--time-limit does not go with --into: the study file says it",
+        "--time-limit cannot be combined with --into: set it in the study file",
     ),
     ("a study file alone", ["good.yaml"], "good.yaml is a study file: --into DIR runs it"),
     (
@@ -209,9 +209,9 @@ WRONG = [
         ["node.yaml", "good.yaml"],
         "good.yaml is a study file: --into DIR runs it",
     ),
-    ("rows without a folder", ["good.yaml", "--rows", "csv"], "--rows goes with --into only"),
-    ("resuming without a folder", ["good.yaml", "--resume"], "--resume goes with --into only"),
-    ("CSV on stdout", ["good.yaml", "--into", "out", "-o", "csv"], "-o csv does not go with --into"),
+    ("rows without a folder", ["good.yaml", "--rows", "csv"], "--rows requires --into"),
+    ("resuming without a folder", ["good.yaml", "--resume"], "--resume requires --into"),
+    ("CSV on stdout", ["good.yaml", "--into", "out", "-o", "csv"], "-o csv cannot be combined with --into"),
     (
         "resuming what was never begun",
         ["good.yaml", "--into", "out", "--rows", "csv", "--resume"],

@@ -87,7 +87,7 @@ def test_a_node_of_a_group_is_added(tmp_path):
     [
         pytest.param(["suggest-cordon"], "one POD or GROUP or --all-pending", id="no pod"),
         pytest.param([], "one POD or GROUP or --all-pending", id="nothing at all"),
-        pytest.param(["a", "b", "c"], "what is needed is one INSTANCE", id="two instances"),
+        pytest.param(["a", "b", "c"], "expected one INSTANCE", id="two instances"),
         pytest.param(["suggest-cordon", "web-9"], "there is no pod 'web-9'", id="a pod that is not there"),
         pytest.param(["suggest-cordon", "web-0"], "is on node n-1 already", id="a pod that runs"),
     ],

@@ -1,4 +1,4 @@
-"""Families of rounds: what is made is accepted, loads, solves, and is what the knobs say."""
+"""Generator families: what is made is accepted, loads, solves, and is what the knobs say."""
 
 from copy import deepcopy
 

@@ -33,8 +33,8 @@ test: default/p fits nowhere (priority 10, place 1 of 1 in the queue)
 0/6 nodes are available: 1 node(s) were unschedulable, 5 Insufficient cpu. no new claims to deallocate, preemption: 0/6
 nodes are available: 1 No preemption victims found for incoming pod, 5 Preemption is not helpful for scheduling.
 
-Nodes that do not take it, the nearest first
-  nodes            why not                                             evictions there
+Rejected nodes, nearest miss first
+  nodes            why not                                             preemption
   ─────────────────────────────────────────────────────────────────────────────────────────────────────────────────────
   b                NodeResourcesFit: Insufficient cpu                  no: No preemption victims found for incoming pod
                      2 cpu wanted, 1 of 4 free: 1 short
@@ -50,8 +50,8 @@ EVICTIONS = """\
 test: default/p can go to m after evictions: default/c, default/d would go (priority 10, place 1 of 1 in the queue)
 0/2 nodes are available: 2 Insufficient cpu.
 
-Nodes that do not take it, the nearest first
-  nodes   why not                                evictions there
+Rejected nodes, nearest miss first
+  nodes   why not                                preemption
   ─────────────────────────────────────────────────────────────────────────────────────────────────
   m       NodeResourcesFit: Insufficient cpu     default/c, default/d would go <- chosen
             2 cpu wanted, 0 of 2 free: 2 short
@@ -63,13 +63,13 @@ FITS = """\
 test: default/p goes to a (priority 10, place 1 of 1 in the queue)
 It fits on 2 of 3 nodes.
 
-Nodes that take it, the best first
+Feasible nodes, best first
   node   score   made of
   ──────────────────────────────────────────────────────────────────────────────────────────────────────────
   a        454   TaintToleration 300, NodeResourcesFit 86, NodeResourcesBalancedAllocation 68   <- goes here
   b        435   TaintToleration 300, NodeResourcesFit 73, NodeResourcesBalancedAllocation 62
 
-Nodes that do not take it, the nearest first
+Rejected nodes, nearest miss first
   nodes   why not
   ─────────────────────────────────────────────────────
   c       NodeUnschedulable: node(s) were unschedulable
@@ -80,7 +80,7 @@ ONLY = """\
 test: default/p goes to a (priority 10, before all others)
 It fits on 1 of 1 node.
 
-Nodes that take it, the best first
+Feasible nodes, best first
   node
   ───────────────────
   a      <- goes here
@@ -91,8 +91,8 @@ test: default/p fits nowhere (priority 10, place 2 of 2 in the queue)
 0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1
 Insufficient cpu.
 
-Nodes that do not take it, the nearest first
-  nodes   why not                                       evictions there
+Rejected nodes, nearest miss first
+  nodes   why not                                       preemption
   ──────────────────────────────────────────────────────────────────────────
   n       NodeResourcesFit: Insufficient cpu            no: Insufficient cpu
             2 cpu wanted, -1 of 2 free: 3 short
@@ -105,7 +105,7 @@ It fits on 1 of 1 node.
 pod group is unschedulable, waiting for minCount pods from a gang to be scheduled, one or more plugins asked to wait and
 no plugin rejected pod
 
-Nodes that take it, the best first
+Feasible nodes, best first
   node
   ────────
   n

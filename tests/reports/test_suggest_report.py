@@ -1,4 +1,4 @@
-"""The words of `kubestow suggest` where time was out: nothing is called proven that is not."""
+"""The words of `kubestow suggest` where time ran out: nothing is called proven that is not."""
 
 import io
 
@@ -57,7 +57,7 @@ def test_pods_that_are_alike_are_counted():
         pytest.param({}, "1: goes to n\n", id="all is proven"),
         pytest.param(
             {"cheapest": False},
-            "1: goes to n; there may be something cheaper: time was out\n",
+            "1: goes to n; there may be something cheaper: time ran out\n",
             id="something cheaper was not decided",
         ),
         pytest.param(
@@ -80,7 +80,7 @@ def test_what_is_said_of_a_suggestion(changes, words):
     "fields, words",
     [
         pytest.param(
-            {"answer": "open"}, "waits; time was out before a change was found that helps", id="time was out"
+            {"answer": "open"}, "waits; time ran out before a change was found that helps", id="time ran out"
         ),
         pytest.param({"answer": "nothing"}, "It is proven that no set of steps helps.", id="nothing helps"),
         pytest.param({"answer": "placed"}, "runs in a best round as it is", id="it is placed"),

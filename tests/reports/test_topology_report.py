@@ -218,7 +218,7 @@ def test_every_bundled_instance_can_be_drawn(name):
 @pytest.mark.parametrize(
     "arguments, line",
     [
-        (["--topology-key", "rack"], "--topology-key goes with --show topology only"),
+        (["--topology-key", "rack"], "--topology-key requires --show topology"),
         (
             ["--show", "topology", "--topology-key", "row"],
             "no node has the label row; there are: kubernetes.io/hostname, rack",

@@ -31,7 +31,7 @@ Tiers, most important first
 
 test
   nodes that are gone: n2
-  pods that their controllers make again: shop/r
+  recreated pods: shop/r
 In the optimum 2 pods would wait.
 With greedy 2 pods would wait.
 
@@ -40,7 +40,7 @@ Tiers, most important first
   ───────────────────────────────────────────────────────────────────────────────────────────────
   scheduled[priority=10]        1       1        1       0       0        0   <- first difference
 
-Pods with another fate
+Affected pods
   pod      before   after
   ─────────────────────────────────────────────────────
   shop/p   n2       -       runs only before the change

@@ -111,8 +111,8 @@ def test_the_headline_is_one_that_a_person_understands(objects, name, lines):
 @pytest.mark.parametrize(
     "more, line",
     [
-        (["--why", "--alone"], "--why and --alone do not go together"),
-        (["--seed", "3"], "--seed goes with --why only"),
+        (["--why", "--alone"], "--why and --alone cannot be combined"),
+        (["--seed", "3"], "--seed requires --why"),
     ],
 )
 def test_options_that_do_not_go_together(more, line):

@@ -184,7 +184,7 @@ CARDS = [BIG, device_class("gpu"), slice_on("big", gpu("g0", model="a"), gpu("g1
         pytest.param(
             [claim("c", request("r", count=2), match="model")],
             ["deviceRequest", "deviceConstraint"],
-            id="devices that do not go together",
+            id="devices that cannot be combined",
         ),
     ],
 )
