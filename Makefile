@@ -23,7 +23,7 @@ TYPED := $(shell sed -n 's|^ *"\(kubestow\.[a-z_]*\)",$$|-p \1|p' pyproject.toml
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test lint types unit test-fast test-cluster format picture plugins families release-tables report-pictures bench docs notebooks \
+.PHONY: help install solve test lint types unit test-fast test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
         wheel-test container-test constraints clean
 
 help: ## show this list
@@ -78,13 +78,16 @@ format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 
+examples: $(STAMP) ## update the command output shown in the manual
+	PYTHONPATH=tests $(BIN)/python -m support.manual
+
 picture: $(STAMP) ## draw the arrows between rooms anew in docs/architecture.md
 	PYTHONPATH=tests $(BIN)/python -m support.import_graph --write
 
-plugins: $(STAMP) ## bring the table of plugins in docs/plugins.md up to date
+plugins: $(STAMP) ## bring the table of plugins in docs/reference/plugins.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.plugin_table --write
 
-families: $(STAMP) ## bring the families and knobs in docs/generators.md up to date
+families: $(STAMP) ## bring the families and knobs in docs/reference/generators.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.family_table --write
 
 release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date

@@ -37,72 +37,68 @@ markdown_extensions:
   - pymdownx.superfences
 
 nav:
-  - index.md
-  - Start here:
-      - for/platform-engineers.md
-      - for/scheduler-developers.md
-      - for/researchers.md
-      - tutorials/first-round.ipynb
-      - tutorials/many-rounds.ipynb
+  - Getting started:
+      - index.md
+      - keps.md
+      - output.md
+  - Guides:
+      - Load a cluster:
+          - input.md
+          - live.md
+          - gangs.md
+      - Diagnose pending pods:
+          - explain.md
+          - why.md
+          - suggest.md
+      - Plan capacity:
+          - fit.md
+          - what-if.md
+          - provision.md
+          - node-pools.md
+          - consolidate.md
+      - Move pods:
+          - drain.md
+          - rebalance.md
+          - free-a-rack.md
+          - check.md
+          - apply.md
+      - Report and monitor:
+          - report.md
+          - exporter.md
+      - Run experiments:
+          - studies.md
+          - schedulers.md
+          - regress.md
+          - simulate.md
+          - openb.md
+      - Python:
+          - python.md
+          - tutorials/first-round.ipynb
+          - tutorials/many-rounds.ipynb
   - Concepts:
       - model.md
       - objectives.md
+      - constraints.md
+      - lifecycle.md
+      - algorithms.md
       - proof.md
       - certificates.md
-      - groups.md
-      - dra.md
-      - queue.md
-      - plugins.md
-      - releases.md
-      - deviations.md
-  - Constraint families:
-      - families/index.md
-      - families/node-selection.md
-      - families/resources.md
-      - families/host-ports.md
-      - families/topology-spread.md
-      - families/inter-pod-affinity.md
-      - families/volumes.md
-      - families/devices.md
-      - families/pod-groups.md
-      - families/groups-of-groups.md
-      - families/preemption.md
-      - families/fallback.md
-      - families/preferences.md
-  - Tasks:
-      - input.md
-      - live.md
-      - output.md
-      - explain.md
-      - why.md
-      - fit.md
-      - suggest.md
-      - changes.md
-      - lifecycle.md
-      - what-if.md
-      - provision.md
-      - Karpenter NodePools: node-pools.md
-      - Kueue, Volcano and KAI: gangs.md
-      - Free a rack: free-a-rack.md
-      - consolidate.md
-      - drain.md
-      - rebalance.md
-      - apply.md
-      - python.md
-      - report.md
-      - exporter.md
-      - simulate.md
-      - schedulers.md
-      - studies.md
-      - generators.md
-      - regress.md
-      - openb.md
+      - limitations.md
   - Reference:
       - reference/commands.md
+      - reference/formats.md
       - reference/schemas.md
+      - releases.md
+      - reference/plugins.md
+      - reference/groups.md
+      - reference/dra.md
+      - reference/queue.md
+      - reference/deviations.md
+      - reference/generators.md
       - benchmarks.md
-      - dependencies.md
-      - architecture.md
-      - CONTRIBUTING.md
       - CHANGELOG.md
+  - Development:
+      - CONTRIBUTING.md
+      - architecture.md
+      - dependencies.md
       - SECURITY.md

@@ -239,7 +239,7 @@ def cluster(
 def generate(
     family: str, seed: int = 0, *, kube_version: str = DEFAULT_KUBE_VERSION, **knobs: int | float | str
 ) -> Cluster:
-    """Generate a synthetic cluster (docs/generators.md).
+    """Generate a synthetic cluster (docs/reference/generators.md).
 
     Parameters
     ----------

@@ -94,15 +94,10 @@ def measure_rollout(nodes: int) -> dict[str, Any]:
 ROLLOUT = register(
     BenchSpec(
         name="baseline",
-        title="The greedy baseline as clusters grow",
+        title="Baseline throughput",
         about="""
-50 Deployments roll out together into an empty cluster, four pods a node, each Deployment spread over three
-zones (`DoNotSchedule`, maxSkew 1) with requests of its own; their pods come in turns of 20. Every node is
-scored in every cycle. Timed are the cycles alone, the better of two passes; reading the manifests and
-numbering them are columns of their own. *Full pass* is the rate of a pod for which every filter and scorer
-looks at every node again, timed in the same run for every 20th pod, with the same outcome. Memory is told for
-each object (pod or node): what the cluster takes once it is read, what the passes add, and the peak of the
-process.""",
+50 zone-spread Deployments roll out into an empty cluster, four pods per node. Rates are the better of
+two passes, in CPU time. *Full pass* disables caching, sampled on every 20th pod.""",
         cases=tuple({"nodes": nodes} for nodes in (500, 1000, 2000, 5000)),
         quick=({"nodes": 20},),
         measure=measure_rollout,
@@ -113,7 +108,7 @@ process.""",
             Column("full pass, pods/s", "{full:,.0f}"),
             Column("read, s", "{load:.1f}"),
             Column("index, s", "{index:.1f}"),
-            Column("KiB an object", "{held_kb:.1f}"),
+            Column("KiB per object", "{held_kb:.1f}"),
             Column("added by the passes", "{pass_kb:.1f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),
         ),
@@ -131,14 +126,11 @@ def measure_one_app(nodes: int, pods: int, scored: str, sampled: str) -> dict[st
 ONE_APP = register(
     BenchSpec(
         name="one-app",
-        title="Beside kube-scheduler's own algorithm",
+        title="Throughput compared with kube-scheduler",
         about="""
-2,000 pods of one Deployment spread over three zones (`DoNotSchedule`, maxSkew 1, 500m cpu and 1Gi each) into
-an empty cluster. The figures of kube-scheduler are recorded, not measured in this run: v1.34.1's
-`pkg/scheduler` in process on a machine of 2 cores, with parallelism 16 and no API calls, only the loop of
-cycles timed, once with every node scored (which is what the baseline does) and once with its default sampling
-of nodes; another run under other load differed by up to 30 %. Ours is one thread, by its CPU time, the best
-of three passes.""",
+2,000 zone-spread pods enter an empty cluster. kubestow uses one thread, best of three passes. The
+command does not reproduce the kube-scheduler columns: they were recorded by timing the cycle loop of
+v1.34.1 in process, on 2 cores with parallelism 16 and no API calls, and varied by up to 30%.""",
         cases=(
             {"nodes": 100, "pods": 2000, "scored": "1,207", "sampled": "990"},
             {"nodes": 1000, "pods": 2000, "scored": "169", "sampled": "232"},

@@ -121,13 +121,10 @@ def measure(family: str, nodes: int, pods: int, turnover: int) -> dict[str, Any]
 COLUMNS = register(
     BenchSpec(
         name="columns",
-        title="Column generation in rounds that follow one another",
+        title="Column generation in consecutive rounds",
         about="""
-Each round begins with what the one before it leaves ([model.md](model.md), "Warm rounds"). *arrivals* is the
-hour of "Optimal rounds one after another". In the others each plan is carried out, a share of the pods that
-run then ends (*turnover*), and as many of the waiting templates come; the first round is left out, and a
-round has 5 s. *Tiers* is how often column generation began, *pricings* how many rounds of pricing it had;
-*share* is what it took of the processor time, one worker.""",
+*Turnover* is the share of pods replaced between rounds. *Tiers* counts uses of column generation, and
+*share* is its part of the CPU time.""",
         cases=(
             {"family": "arrivals", "nodes": 200, "pods": 6000, "turnover": 0},
             {"family": "packing", "nodes": 32, "pods": 256, "turnover": 5},

@@ -64,13 +64,10 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
 CONSOLIDATION = register(
     BenchSpec(
         name="consolidation",
-        title="Nodes to buy and to return",
+        title="Consolidation",
         about="""
-`kubestow provision --consolidate` on generated clusters of two sizes of nodes, between 30 and 70 % in use
-(those of the moves), from a catalogue with these sizes and half of the smaller one, at the same price for a
-cpu. *One by one* is the price that one node at a time comes to, as Karpenter consolidates. *gap* is how
-far the price is above its bound, in per cent; empty where there is no bound. The time limit is wall time;
-CPU seconds are those of all threads, reading left out.""",
+The rebalancing clusters, with three node sizes at the same price per CPU. *One by one* is single-node
+consolidation. *Gap* refers to the price.""",
         cases=tuple({"nodes": nodes, "seconds": 60.0} for nodes in (20, 50, 100, 200)),
         quick=({"nodes": 3, "seconds": 2.0},),
         measure=measure,
@@ -83,7 +80,7 @@ CPU seconds are those of all threads, reading left out.""",
             Column("bound", "{bound}"),
             Column("gap, %", "{gap}"),
             Column("bought", "{bought:,}"),
-            Column("returned", "{returned:,}"),
+            Column("removed", "{returned:,}"),
             Column("moves", "{moves:,}"),
             Column("CPU s", "{cpu:.1f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),

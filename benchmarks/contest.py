@@ -32,8 +32,8 @@ RIVALS["mip"] = "benchmarks.rivals.mip"
 WAYS = ("ours", *RIVALS, "greedy")
 HEADINGS = {
     "ours": "kubestow",
-    "booleans": "a Boolean a pod and node",
-    "counts": "class counts alone",
+    "booleans": "Boolean model",
+    "counts": "count model",
     "mip": "HiGHS",
     "greedy": "greedy",
 }
@@ -272,10 +272,3 @@ def columns() -> tuple[Column, ...]:
         Column("MiB", "{ours_mb:,.0f}"),
         Column("none better", "{first}"),
     )
-
-
-HOW_TO_READ = """
-Cells are pods placed, priority by priority from the highest down, then evictions and those that violate a
-budget; ✓ is proven optimal, – no plan. Everyone has the same time and 2 threads; *bound* is kubestow's, and
-*gap* how far its plan is from it at the first tier of placed pods that is not proven. Rivals' plans are put
-in an order, played through the framework's filters and valued like kubestow's own."""

@@ -5,7 +5,7 @@ from typing import Any
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 
-from .contest import HOW_TO_READ, columns, contest, present, raw
+from .contest import columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 
@@ -18,12 +18,10 @@ def measure(nodes: int, apps: int, seconds: float) -> dict[str, Any]:
 DEPLOYMENTS = register(
     BenchSpec(
         name="deployments",
-        title="Deployments that wait in a cluster half in use",
+        title="Pending Deployments in a half-full cluster",
         about="""
-Generated clusters: 10 pending pods a node from 60 to 200 Deployments of three priorities, half of them spread
-over three zones and a quarter over hosts (`DoNotSchedule`); they ask for 1.2 times the cpu that is free.
-Running pods of two lower priorities take half of the cpu, each app of them under a budget of a tenth."""
-        + HOW_TO_READ,
+Ten pending pods per node, of three priorities, request 1.2 times the free CPU. Half of the Deployments
+spread over zones and a quarter over hosts. Running pods have 10% PDBs.""",
         cases=(
             {"nodes": 200, "apps": 60, "seconds": 60.0},
             {"nodes": 1000, "apps": 120, "seconds": 60.0},

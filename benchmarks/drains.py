@@ -32,11 +32,8 @@ DRAINS = register(
         name="drains",
         title="Rolling drains",
         about="""
-Every node of a pool is drained, a few at a time, and comes back; 20 pods a node from 60 Deployments, half of
-them spread over three zones (`DoNotSchedule`, maxSkew 1), each under a budget of a tenth. *CPU* is that of
-everything after reading: numbering, the drain by name beside it, the search for an order, and the replay of
-every step. A pod that moves twice counts twice; the fewest moves are one for each pod. What waits does not
-run until its node is back.""",
+Every node is drained. Each runs 20 pods with 10% PDBs, half of them spread over zones. CPU time includes
+the baseline and the replay.""",
         cases=(
             {"nodes": 200, "rolling": 1, "in_use": 0.8},
             {"nodes": 1000, "rolling": 1, "in_use": 0.8},

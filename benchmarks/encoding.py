@@ -37,9 +37,8 @@ ENCODING = register(
         name="encoding",
         title="Building the model",
         about="""
-From a cluster that is read and numbered to a model for CP-SAT: classes, victims, masks, and every variable
-and row. Deployments with zone and hostname spreading, three priorities, half the cpu in use by evictable pods
-under budgets. *Added* is what building adds to the memory of the process.""",
+Time and memory to build the CP-SAT model for spread Deployments of three priorities, in a half-full
+cluster with PDBs.""",
         cases=(
             {"nodes": 200, "classes": 60},
             {"nodes": 1000, "classes": 60},
@@ -56,7 +55,7 @@ under budgets. *Added* is what building adds to the memory of the process.""",
             Column("variables", "{variables:,}"),
             Column("rows", "{rows:,}"),
             Column("seconds", "{took:.1f}"),
-            Column("processor, s", "{cpu:.1f}"),
+            Column("CPU, s", "{cpu:.1f}"),
             Column("added, MiB", "{added:,.0f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),
         ),

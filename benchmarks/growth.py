@@ -120,14 +120,10 @@ def case(
 GROWTH = register(
     BenchSpec(
         name="growth",
-        title="How cost grows",
+        title="Scaling",
         about="""
-Generated clusters as above, one size varied at a time: nodes, pending pods, classes of pods. Solving is
-everything from the snapshot to the replayed plan, the greedy baseline included; it has 30 s and ends when
-every tier is proven. *Placing* is when the last of the tiers that count placed pods was proven (nan: one was
-not). What is left of the time goes to evictions and budgets: *gap* is how far violating evictions are above
-their bound, in percent of them (nan: measured before that was kept). Memory is the peak of a process that
-does all the steps.""",
+Generated Deployments with one dimension varied and a 30 s limit. *Placing* is the time to prove all
+placement tiers. *Gap* refers to PDB violations.""",
         cases=(
             *(case("nodes", nodes=nodes) for nodes in (100, 300, 1000, 3000)),
             *(case("pods", pods=pods) for pods in (300, 1000, 3000, 10000, 30000)),

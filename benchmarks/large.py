@@ -77,13 +77,10 @@ def of_trace(nodes: int, shuffle: int, seconds: float) -> Case:
 LARGE = register(
     BenchSpec(
         name="large",
-        title="Large rounds by the clock",
+        title="Large rounds",
         about="""
-The largest rounds of the sections below, planned by kubestow alone with 2 workers: clusters half in use as in
-*Deployments that wait*, dense ones as in *How cost grows*, and the openb trace with its GPUs as devices, with
-the same seeds. The plan is told as there; *violations* and *evicted* are values, tier by tier, with their
-bounds in brackets; the gap is the largest of any tier. Seconds are the clock's, for all from the snapshot to
-the replayed plan.""",
+Generated Deployments, solved with 2 workers. Lower bounds are in brackets, and the gap is the largest of
+any tier. Times are wall time after loading.""",
         cases=(
             half_used(200, 60, 20.0),
             half_used(1000, 120, 60.0),

@@ -84,15 +84,9 @@ def cases() -> list[dict[str, Any]]:
 LIMITS = register(
     BenchSpec(
         name="limits",
-        title="How well the time limit is kept",
+        title="Time limit accuracy",
         about="""
-Rounds that a search would go on with, each solved once for each limit, by 2 threads. *Greedy done* is
-when the index and greedy's run were over, *words and replay* what it took to write the best plan down and
-to replay it: both are never cut short ([model.md](model.md), "How the time is spent"), and where they
-take longer than the limit together, the answer is late. *Over the limit* is the clock from the call,
-after reading, to the replayed plan, less the limit: below 0 the search ended before. The release says
-whose kube-scheduler greedy is. Processor time is that of all threads and processes; where it is far below
-the clock, others used the machine.""",
+Wall time beyond the limit, with 2 threads. A negative value means an early finish.""",
         cases=tuple(cases()),
         quick=({"instance": "tight", "release": "1.36", "seconds": 0.2},),
         measure=measure,
@@ -103,9 +97,9 @@ the clock, others used the machine.""",
             Column("pods", "{pods:,}"),
             Column("limit, s", "{seconds:g}"),
             Column("greedy done, s", "{greedy:.1f}"),
-            Column("words and replay, s", "{words:.1f}"),
+            Column("output and replay, s", "{words:.1f}"),
             Column("over the limit, s", "{over:+.1f}"),
-            Column("processor, s", "{processor:.1f}"),
+            Column("CPU, s", "{processor:.1f}"),
             Column("status", "{status}"),
         ),
     )

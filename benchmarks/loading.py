@@ -34,12 +34,9 @@ def measure(pods: int, full: bool) -> dict[str, Any]:
 LOADING = register(
     BenchSpec(
         name="loading",
-        title="Reading a large dump",
+        title="Loading a large dump",
         about="""
-One List of nodes and pods as `kubectl get -A -o json` prints it, 30 pods a node, 25 an application, three
-of four pods running. *Whole* pods hold all that an API server keeps of them, `managedFields` and status
-included, the others what scheduling depends on. *Read* is everything from the file to the checked snapshot;
-*index* is numbering the cluster (`build_cluster`); both in processor time. The peak is that of reading.""",
+CPU time for one JSON List with 30 pods per node. *Whole* pods include `managedFields` and status.""",
         cases=(
             {"pods": 3_000, "full": True},
             {"pods": 30_000, "full": True},

@@ -8,7 +8,7 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
-from .contest import HOW_TO_READ, columns, contest, present, raw
+from .contest import columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -56,10 +56,8 @@ OPENB = register(
         name="openb",
         title="The openb trace",
         about="""
-A public trace of a production GPU cluster (docs/openb.md). The first n nodes and the first 1.3 · 8,152 · n /
-1,523 pods of a seeded shuffle, the list repeated where it ends, as one batch, so that not all fit; GPUs as a
-summed resource or as devices on which a share must fit, and the whole list on the whole cluster as it is."""
-        + HOW_TO_READ,
+The first n nodes of a seeded shuffle, with 1.3 times their share of the pods, so that not all fit. The
+last row is the unmodified trace.""",
         cases=(
             *(
                 case(nodes, shuffle, seconds)

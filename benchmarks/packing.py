@@ -113,15 +113,12 @@ def cases() -> Iterator[dict[str, Any]]:
 PACKING = register(
     BenchSpec(
         name="packing",
-        title="Packing pods into identical nodes",
+        title="Packing identical nodes",
         about="""
-ReplicaSets of 1 to 4 pods, cpu uniform from 100m to 1000m, memory from 100 to 1000 MB, on identical nodes of
-the size that makes the utilisation 0.90, 0.95, 1.00 or 1.05; 4 or 8 pods a node, 1, 2 or 4 priorities, 10
-instances a cell; at 0.90 and 0.95 only instances where greedy leaves a pod pending. Entries of the table are
-three shares of the instances: *better than greedy* · *better, or greedy proven optimal* · *proven optimal*.
-Each way has the same time and 2 threads. Rivals plan two instances of each cell in 1 s, and one of every
-fifth cell in 10 s; *none better* is the share of those in which no way has a better plan than kubestow. The
-publication reports 44 % better than greedy at 1 s and 73 % at 10 s, on a machine of its own.""",
+ReplicaSets of 1 to 4 pods request 100m to 1 CPU and 100 to 1,000 MB. Utilisation is 0.90 to 1.05, with 4
+or 8 pods per node and 1, 2 or 4 priorities. Below 1.00, only instances where greedy strands a pod count.
+Cells show *better than greedy* · *better, or greedy proven optimal* · *proven optimal*. Baseline solvers
+run on a sample.""",
         cases=tuple(cases()),
         quick=(case(4, 0, 0.5, EVERYBODY, every=24),),
         measure=measure,
@@ -131,7 +128,7 @@ publication reports 44 % better than greedy at 1 s and 73 % at 10 s, on a machin
             Column("time, s", "{seconds:g}"),
             Column("instances", "{count}"),
             Column(HEADINGS["ours"], "{ours}"),
-            Column("rivals' instances", "{rivals}"),
+            Column("sample", "{rivals}"),
             *(Column(HEADINGS[way], f"{{{way}}}") for way in RIVALS),
             Column("none better", "{best}"),
         ),
@@ -173,11 +170,9 @@ def _line_alone(
 PROVEN = register(
     BenchSpec(
         name="proven",
-        title="Packing, cell by cell",
+        title="Time to prove a packing",
         about="""
-The family of *Packing pods into identical nodes*, planned by kubestow alone with 2 workers and 10 s by the
-clock; two instances of each cell, over all numbers of priorities. Seconds are of the instances that were
-proven optimal in every tier, from the snapshot to the replayed plan.""",
+The same family, with 2 workers and 10 s. Times cover the proven instances.""",
         cases=tuple(
             {"nodes": nodes, "number": number, "seconds": 10.0} for nodes in SIZES for number in range(2)
         ),
@@ -186,7 +181,7 @@ proven optimal in every tier, from the snapshot to the replayed plan.""",
         fold=fold_alone,
         columns=(
             Column("nodes", "{nodes}"),
-            Column("pods a node", "{per_node}"),
+            Column("pods per node", "{per_node}"),
             Column("utilisation", "{utilisation}"),
             Column("instances", "{count}"),
             Column("proven", "{proven}"),

@@ -7,6 +7,8 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
 
+from kubestow import __version__
+
 from .registry import BenchSpec
 
 PAGE: Final = Path(__file__).resolve().parent.parent / "docs" / "benchmarks.md"
@@ -51,9 +53,17 @@ def table(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 def machine() -> str:
-    """Return a line on where the figures are from."""
+    """Describe the version and hardware of this run."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return f"{cores} cores, Python {platform.python_version()}, numpy {version('numpy')}"
+    software = f"Python {platform.python_version()}, numpy {version('numpy')}"
+    return f"kubestow {__version__}, {cores} cores of {cpu_model()}, {software}"
+
+
+def cpu_model(cpuinfo: Path = Path("/proc/cpuinfo")) -> str:
+    """Return the CPU's model name, or its architecture if the system gives none."""
+    lines = cpuinfo.read_text().splitlines() if cpuinfo.exists() else []
+    names = (line.partition(":")[2].strip() for line in lines if line.startswith("model name"))
+    return next(names, platform.machine())
 
 
 def replace(page: str, name: str, text: str) -> str:

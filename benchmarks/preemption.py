@@ -82,12 +82,8 @@ PREEMPTION = register(
         name="preemption",
         title="Preemption at scale",
         about="""
-A full cluster: 30 running pods a node of five low priorities and different ages, of 40 apps, each under a
-disruption budget of a tenth. Then pods of higher priorities, half of them spread over zones, which all need
-room. *Wanted* is the share of the nodes that must be candidates before the search ends
-(`minCandidateNodesPercentage`, 10 by default, and at least 100 nodes). *One by one* is the plain algorithm:
-the dry run of one node after another, timed on the same states in the same run for every tenth attempt; the
-last column says how often both chose the same node and the same victims.""",
+A full cluster has 30 pods per node under 10% PDBs. *Wanted* is `minCandidateNodesPercentage`. *One by
+one* runs the unvectorised dry run on every tenth attempt, and *equal* counts identical decisions.""",
         cases=(
             {"nodes": 100, "preemptors": 100, "percentage": 100, "every": 10},
             {"nodes": 1000, "preemptors": 100, "percentage": 10, "every": 10},

@@ -121,13 +121,10 @@ def measure(offers: str, apps: int, nodes: int, seconds: float) -> dict[str, Any
 PROVISION = register(
     BenchSpec(
         name="provision",
-        title="Nodes to buy for Deployments that wait",
+        title="Provisioning",
         about="""
-`kubestow provision` for Deployments that are spread over four zones (`DoNotSchedule`), beside a few nodes
-with room and a DaemonSet. The generated catalogue has 36 instance types in four zones, spot and on demand;
-Karpenter's is that of its provider for kwok (`instance_types.json.gz` in the folder `karpenter` of
-`KUBESTOW_DATA`; it is not bundled). *gap* is how far the price is above its bound, in per cent. The time
-limit is wall time; CPU seconds are those of all threads, reading left out.""",
+Deployments spread over four zones. The generated catalogue has 36 types, spot and on demand. Karpenter's
+kwok catalogue is read from `$KUBESTOW_DATA/karpenter/instance_types.json.gz`. *Gap* refers to the price.""",
         cases=(
             {"offers": "generated", "apps": 50, "nodes": 8, "seconds": 60.0},
             {"offers": "generated", "apps": 200, "nodes": 8, "seconds": 60.0},

@@ -5,7 +5,7 @@ from typing import Any
 from kubestow.instances.generators import racks
 from kubestow.instances.manifests import snapshot_of
 
-from .contest import HOW_TO_READ, columns, contest, present, raw
+from .contest import columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 
@@ -22,9 +22,8 @@ RACKS = register(
         name="racks",
         title="Racks, devices and gangs",
         about="""
-An AI cluster, generated: racks of nodes with devices, about half of them held by running jobs, and gangs of
-three priorities that start whole, in one rack, with a claim for one or two devices for each member."""
-        + HOW_TO_READ,
+Half of the devices are in use. Gangs of three priorities each need one rack, and one or two devices per
+member.""",
         cases=(
             {"racks_": 8, "nodes": 8, "devices": 8, "gangs": 12, "seconds": 30.0},
             {"racks_": 64, "nodes": 16, "devices": 8, "gangs": 60, "seconds": 120.0},

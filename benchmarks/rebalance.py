@@ -44,14 +44,10 @@ def _moves(plan: Rebalancing) -> int:
 REBALANCE = register(
     BenchSpec(
         name="rebalance",
-        title="Moves in a cluster half in use",
+        title="Rebalancing",
         about="""
-Generated clusters of two sizes of nodes, each between 30 and 70 % in use: pods of 40 ReplicaSets, a third of
-them spread over hosts, a third under a budget of a tenth, a DaemonSet's pod and a price on each node.
-`free-nodes` empties nodes, `cheapest` counts their prices (in units of 0.001), `admit` lets pods in that
-ask for three quarters of a smaller node. *Beside it* is one node at a time, and for `admit` kube-scheduler
-without moves. The bound of the moves is that given the gain. Processor time is of all threads, the time limit
-is of the clock.""",
+Nodes of two sizes are 30 to 70% full, with host spread and PDBs. Prices are in thousandths. The baseline
+empties one node at a time or, for `admit`, moves nothing.""",
         cases=(
             {"nodes": 1000, "goal": "free-nodes", "waiting": 0, "seconds": 60.0},
             {"nodes": 1000, "goal": "cheapest", "waiting": 0, "seconds": 60.0},
@@ -63,18 +59,18 @@ is of the clock.""",
         columns=(
             Column("goal", "{goal}"),
             Column("nodes", "{nodes:,}"),
-            Column("may move", "{movable:,}"),
+            Column("movable", "{movable:,}"),
             Column("waiting", "{waiting:,}"),
             Column("time limit, s", "{seconds:g}"),
             Column("value", "{value:,}"),
             Column("bound", "{bound:,}"),
             Column("gap, %", "{gap:.2f}"),
-            Column("beside it", "{rule:,}"),
+            Column("baseline", "{rule:,}"),
             Column("moves", "{moves:,}"),
-            Column("at least", "{least}"),
-            Column("beside it", "{rule_moves:,}"),
+            Column("lower bound", "{least}"),
+            Column("baseline", "{rule_moves:,}"),
             Column("batches", "{batches:,}"),
-            Column("processor, s", "{spent:.1f}"),
+            Column("CPU, s", "{spent:.1f}"),
         ),
     )
 )

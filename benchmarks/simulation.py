@@ -74,9 +74,8 @@ SIMULATION = register(
         name="simulation",
         title="A simulated hour",
         about="""
-`kubestow simulate` with kube-scheduler's loop: pods of six templates arrive at random, half of them spread
-over three zones, and run twenty minutes on average, while nodes are cordoned and uncordoned. The rate is in
-simulated seconds for a second of processor time; *indexed anew* is how often everything was.""",
+Pods of six templates arrive at random and run for 20 minutes on average, while nodes are cordoned and
+uncordoned. The rate is simulated seconds per CPU second.""",
         cases=(
             {"nodes": 100, "pods": 2000, "changes": 500},
             {"nodes": 1000, "pods": 4000, "changes": 1000},
@@ -89,9 +88,9 @@ simulated seconds for a second of processor time; *indexed anew* is how often ev
             Column("arrivals", "{pods:,}"),
             Column("node changes", "{changes:,}"),
             Column("bound", "{bound:,}"),
-            Column("processor, s", "{cpu:.1f}"),
+            Column("CPU, s", "{cpu:.1f}"),
             Column("simulated s/s", "{rate:,.0f}"),
-            Column("indexed anew", "{rebuilds}"),
+            Column("reindexed", "{rebuilds}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),
         ),
     )
@@ -114,12 +113,9 @@ def measure_rounds(nodes: int, pods: int) -> dict[str, Any]:
 ROUNDS = register(
     BenchSpec(
         name="rounds",
-        title="Optimal rounds one after another",
+        title="Warm starts",
         about="""
-The hour of "A simulated hour" with `--scheduler optimal`: a round every 5 s, solved to the end. Each round
-by itself, then each after the one before it ([model.md](model.md), "Warm rounds"). The nodes take about 4,600
-of these pods an hour; more of them wait longer. Processor time of the whole run, for each round; measured
-beside other work, which makes both times longer: what counts is their ratio.""",
+CPU time per round in a simulated hour with an optimal round every 5 s, on a loaded machine.""",
         cases=({"nodes": 200, "pods": 4000}, {"nodes": 200, "pods": 6000}),
         quick=({"nodes": 5, "pods": 60},),
         measure=measure_rounds,
@@ -128,8 +124,8 @@ beside other work, which makes both times longer: what counts is their ratio."""
             Column("arrivals", "{pods:,}"),
             Column("rounds", "{rounds_after:,}"),
             Column("bound", "{bound_alone:,} · {bound_after:,}"),
-            Column("by itself, ms", "{alone:.1f}"),
-            Column("after another, ms", "{after:.1f}"),
+            Column("cold, ms", "{alone:.1f}"),
+            Column("warm, ms", "{after:.1f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),
         ),
     )

@@ -8,7 +8,7 @@ from kubestow.models.kubernetes.node import ZONE, Node
 from kubestow.models.kubernetes.pod import Pod, TopologySpreadConstraint
 from kubestow.models.snapshot import Snapshot
 
-from .contest import HOW_TO_READ, columns, contest, present, raw
+from .contest import columns, contest, present, raw
 from .openb import trace
 from .registry import BenchSpec, Case, Column, register
 
@@ -56,12 +56,9 @@ def case(nodes: int, shuffle: int | None, gpus: str, seconds: float, pods: int =
 SPREAD = register(
     BenchSpec(
         name="spread",
-        title="The openb trace, spread over zones",
-        about=f"""
-The same trace with its pods dealt out to {APPS} apps, each spread over {ZONES} zones (`maxSkew: {MAX_SKEW}`,
-`DoNotSchedule`), and the nodes to the zones in turn: as many pods as in *The openb trace*, GPUs as a summed
-resource or as devices."""
-        + HOW_TO_READ,
+        title="The openb trace with topology spread",
+        about="""
+The same pods form 40 apps, each spread over 3 zones with `maxSkew: 2`.""",
         cases=tuple(
             case(nodes, shuffle, gpus, 30.0)
             for gpus in ("summed", "devices")

@@ -72,14 +72,10 @@ def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
 SUGGEST = register(
     BenchSpec(
         name="suggest",
-        title="The least change that would help",
+        title="Suggesting a fix",
         about="""
-`suggest` for one pod, and for a gang of 16, that no plan places, in the round of "Why one pod waits": only
-the tainted tenth of the nodes is large enough; and for all that the best plan leaves out, 50 such pods of 10
-sizes, with one answer for each class. One suggestion is wanted. The time begins when the input is
-read, and the best plan of the round as it is, of 3,000 pods of 60 Deployments, is part of it. *Rounds* are
-those that were solved to rule sets of steps out. Seconds are CPU time with one worker, the solver's own
-loading included.""",
+CPU time for one suggestion with one worker, for a pod, a gang of 16, or 50 pods of 10 sizes. Only
+tainted nodes are large enough.""",
         cases=(
             {"nodes": 1000, "pods": 3000, "subject": "pod"},
             {"nodes": 1000, "pods": 3000, "subject": "gang"},
@@ -93,7 +89,7 @@ loading included.""",
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("running pods", "{running:,}"),
-            Column("waiting pods", "{pods:,}"),
+            Column("pending pods", "{pods:,}"),
             Column("asked about", "{subject}"),
             Column("answers", "{answers}"),
             Column("steps", "{menu}"),

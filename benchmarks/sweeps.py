@@ -54,7 +54,7 @@ pytest and of what it starts.""",
         columns=(
             Column("file", "{file}"),
             Column("tests passed", "{passed:,}"),
-            Column("processor, s", "{processor:.1f}"),
+            Column("CPU, s", "{processor:.1f}"),
         ),
     )
 )

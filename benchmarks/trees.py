@@ -92,16 +92,10 @@ def _shares(times: Sequence[float]) -> tuple[float, float]:
 TREES = register(
     BenchSpec(
         name="trees",
-        title="Trees of pod groups in which greedy gets stuck",
+        title="Composite pod groups",
         about="""
-Seeded trees of pod groups (KEP-6012): clusters of up to 200 nodes in blocks of racks, partly in use; two to
-four levels of groups, most of them gangs, whose pod groups are cut to what is free in the racks of one block;
-in two of five trees one pod group more has to fit. Counted are the trees in which greedy, as kube-scheduler
-1.37 has it, leaves pods out. *Decided*: the number of pods that can be placed is proven within 10 s of
-processor time; it is either all of them, or the rest is proven to be impossible. *By the clock*: the same
-within 10 s on the clock, which other load on the machine stretches; the search is therefore given 40 s there.
-*Better*: more pods than greedy's. One worker; times are processor time of both schedulers together, from the
-snapshot to two replayed plans.""",
+Seeded trees on up to 200 nodes in which the 1.37 baseline strands pods, with one worker and a 40 s
+limit. *Decided* counts placement proofs within 10 CPU seconds. Times are CPU time of both schedulers.""",
         cases=tuple({"first": first, "seeds": 50, "seconds": 10.0} for first in range(0, 2200, 50)),
         quick=({"first": 36, "seeds": 1, "seconds": 1.0},),
         measure=measure,
@@ -110,7 +104,7 @@ snapshot to two replayed plans.""",
             Column("groups", "{size}"),
             Column("trees", "{trees:,}"),
             Column("decided", "{decided:,}"),
-            Column("by the clock", "{by_clock:,}"),
+            Column("in 10 s wall time", "{by_clock:,}"),
             Column("all placed", "{placed:,}"),
             Column("impossible", "{refuted:,}"),
             Column("better", "{better:,}"),

@@ -90,13 +90,10 @@ def measure(nodes: int, pods: int, mark: str) -> dict[str, Any]:
 WHY = register(
     BenchSpec(
         name="why",
-        title="Why one pod waits",
+        title="Explaining a pending pod",
         about="""
-The headline of `explain --why` for one pod, or for one gang of 8, beside a round of 60 Deployments that wait,
-in a cluster that is half in use; the time begins when the input is read. Either no plan places it (the sums
-prove it; *rounds* are those that were solved, with one rule of the core lifted each, to see that no rule is
-needless), or a plan does, which is replayed: what that costs others comes after it, in the time that is left.
-Seconds are CPU time with one worker, what is loaded included.""",
+CPU time of `explain --why --headline` for a pod or a gang of 8, with one worker. *Rounds* counts the
+subproblems solved.""",
         cases=tuple({"nodes": 1000, "pods": 3000, "mark": mark} for mark in ASKED),
         quick=(
             {"nodes": 20, "pods": 60, "mark": "taint"},
@@ -106,7 +103,7 @@ Seconds are CPU time with one worker, what is loaded included.""",
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("running pods", "{running:,}"),
-            Column("waiting pods", "{pods:,}"),
+            Column("pending pods", "{pods:,}"),
             Column("asked about", "{mark}"),
             Column("answer", "{answer}"),
             Column("core", "{core}"),

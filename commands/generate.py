@@ -128,8 +128,8 @@ def generate(
 ) -> None:
     """Generate synthetic clusters from a seed.
 
-    The output is ordinary Kubernetes manifests. Without FAMILY, lists the families. See docs/generators.md
-    for the distributions.
+    The output is ordinary Kubernetes manifests. Without FAMILY, lists the families. See
+    docs/reference/generators.md for the distributions.
     """
     from ..instances.generators.registry import FAMILIES, family_of, generate
     from ..reports.families import families_report, knobs_report

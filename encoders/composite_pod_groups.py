@@ -17,7 +17,7 @@ For each constrained key k of c, with one literal per domain d, at most one of t
 The last row follows from the others; it tells the search which racks are in which block. A part of a round
 that lacks groups of a tree is not held to the tree's rules: the whole is.
 
-Source: KEP-6012; docs/groups.md.
+Source: KEP-6012; docs/reference/groups.md.
 """
 
 from __future__ import annotations

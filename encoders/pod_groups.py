@@ -33,7 +33,7 @@ classes v of running members, on whatever nodes they are:
     evicted[v] = size(v)·whole[g]
     whole[g]  ->  not starts[h]         for h = g, or every PodGroup h below it
 
-Source: KEP-4671, KEP-5732, KEP-5710, KEP-6012; docs/groups.md.
+Source: KEP-4671, KEP-5732, KEP-5710, KEP-6012; docs/reference/groups.md.
 """
 
 from __future__ import annotations

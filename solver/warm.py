@@ -13,7 +13,7 @@ Three things are used again, each only as far as it can be seen to hold:
   count, have to be the same. Nothing is carried where kube-scheduler's outcome, which no admissible plan may
   be, was taken.
 
-Source: docs/model.md, "Warm rounds".
+Source: docs/algorithms.md.
 """
 
 from __future__ import annotations

@@ -101,3 +101,11 @@ def test_an_unknown_name_is_2(benchmarks):
     refused = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert refused.returncode == 2
     assert "no benchmark 'nothing'; there are ablation, baseline" in refused.stderr
+
+
+def test_tables_name_the_version_and_the_cpu(benchmarks, tmp_path):
+    page = importlib.import_module("benchmarks.page")
+    (tmp_path / "cpuinfo").write_text("model : 1\nmodel name : Example 9000\n")
+    assert page.cpu_model(tmp_path / "cpuinfo") == "Example 9000"
+    assert f"kubestow {kubestow.__version__}," in page.machine()
+    assert page.cpu_model() in page.machine()

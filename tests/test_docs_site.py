@@ -73,7 +73,7 @@ def test_links_lead_to_pages_and_every_page_is_led_to(site):
 
 
 def test_formulas_are_drawn(site):
-    assert "<math" in (site / "families/resources.html").read_text(encoding="utf-8")
+    assert "<math" in (site / "constraints.html").read_text(encoding="utf-8")
 
 
 def test_no_page_fetches_anything_from_elsewhere(site):

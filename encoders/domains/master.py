@@ -21,7 +21,7 @@ The rows of trees are those of `domains.tree`. All of it follows from the node b
 `composite_pod_groups`, `capacity`, `dynamic_resources`), so its optimum bounds what groups can place, and it
 is small: one variable for a type and a domain. Nothing is lost by counting: the members of a type that are
 in a domain can be divided among its groups there, each with its quorum and no more than it has. Source:
-docs/groups.md.
+docs/reference/groups.md.
 """
 
 from __future__ import annotations

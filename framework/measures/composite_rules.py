@@ -4,7 +4,7 @@ Where a CompositePodGroup gains a member, enough of its children stand, and all 
 running ones included, are in one domain of each required key. A PodGroup stands with `minCount` members, one
 without a gang; a CompositePodGroup with `minGroupCount` children that stand, one without a gang.
 
-Sources: KEP-6012; docs/groups.md.
+Sources: KEP-6012; docs/reference/groups.md.
 """
 
 from collections.abc import Collection, Iterator, Mapping

@@ -6,7 +6,7 @@ members that have left do not count: a gang may stand with fewer than `minCount`
 member. A group with disruptionMode `all`, or a group of groups with all below it, is evicted whole or not at
 all, and gains no member where it is evicted. The rules of groups of groups are those of `composite_rules`.
 
-Sources: docs/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
+Sources: docs/reference/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
 """
 
 from collections.abc import Collection, Iterator, Mapping

@@ -4,7 +4,7 @@ A tree's root is tried as one, like a PodGroup without a parent. A CompositePodG
 members are those of all PodGroups below it, its topology constraint holds for all of them together, and its
 policy counts children instead of pods.
 
-Sources: KEP-6012; docs/groups.md.
+Sources: KEP-6012; docs/reference/groups.md.
 """
 
 from collections.abc import Iterator

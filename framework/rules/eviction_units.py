@@ -6,7 +6,8 @@ CompositePodGroup with that mode; of several above each other the topmost counts
 below it.  Their nodes may differ, so a pod that comes to the node of one of them may be the preemptor of them
 all.
 
-Sources: docs/groups.md; KEP-5710, "Workload-aware preemption": members elsewhere leave with those on the
+Sources: docs/reference/groups.md;
+KEP-5710, "Workload-aware preemption": members elsewhere leave with those on the
 preemptor's node; KEP-6012, "Integration with workload-aware preemption".
 """
 

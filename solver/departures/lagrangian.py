@@ -8,7 +8,7 @@ above, and z_d pods placed of each row d of the demand:
 
 where cost_v is the least of what tiers and budgets ask for v, within its budgets or violating one. The best
 pods for a room are a knapsack in each resource that counts; the least of their worths holds.
-Derivation: docs/proof.md, "Who leaves a node".
+Derivation: docs/proof.md, "Victim sets".
 """
 
 from __future__ import annotations

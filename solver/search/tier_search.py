@@ -10,7 +10,7 @@
     3. Hold the tier at a value that a plan attains, go on with the next. A better plan that breaks a value
        held opens the tiers from there on again.
 
-Source: docs/model.md, "How a tier is searched".
+Source: docs/algorithms.md.
 """
 
 from __future__ import annotations

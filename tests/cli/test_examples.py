@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from support.applying import cluster_of
 from support.builders import cluster, group, manifest, pod
 from support.fake_cluster import FakeCluster, kubeconfig, raw_objects, serving
+from support.manual import PAGES, commands
 from support.paths import DATA
 
 from kubestow.cli import main
@@ -142,3 +143,20 @@ def test_the_example_works(example, folder, tmp_path, monkeypatch, request):
     files = [word for before, word in pairwise(words) if before in ("-o", "--plot") and "." in word]
     assert result.stdout or files
     assert all(Path(file).stat().st_size for file in files)
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if commands(page)], ids=lambda page: page.name)
+def test_the_commands_of_a_manual_page_work_in_order(page, folder, tmp_path, monkeypatch, request):
+    outputs = shutil.ignore_patterns("rounds", "results")
+    monkeypatch.chdir(shutil.copytree(folder, tmp_path / "here", ignore=outputs))
+    for line in commands(page):
+        if "--live" in line or "snapshot" in line:
+            monkeypatch.setenv("KUBECONFIG", request.getfixturevalue("live"))
+        pipeline, _, file = line.partition(" > ")
+        output = None
+        for command in pipeline.split(" | "):
+            result = CliRunner().invoke(main, shlex.split(command, comments=True)[1:], input=output)
+            assert result.exit_code == 0, f"{line}: {result.output}"
+            output = result.stdout
+        if file:
+            Path(file).write_text(output)

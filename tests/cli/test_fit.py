@@ -118,7 +118,7 @@ def test_a_template_comes_from_standard_input(files):
         pytest.param("w", (), "--pod: 'w' is no file, and no pod of ", id="no pod of the instance"),
         pytest.param("@pod", ("--count", "0"), "0 is not in the range x>=1", id="no copies"),
         pytest.param(
-            "@pod", ("--evict", "--no-evictions"), "do not go together", id="evictions, and none of them"
+            "@pod", ("--evict", "--no-evictions"), "cannot be combined", id="evictions, and none of them"
         ),
         pytest.param("web", ("-",), "takes one INSTANCE", id="two instances"),
     ],

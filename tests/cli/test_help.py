@@ -164,4 +164,4 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 def test_no_page_has_another_way_to_dump_a_cluster(page):
     shown = re.findall(r"^ +(kubectl get (?!pod ).*)$", page.read_text(encoding="utf-8"), re.MULTILINE)
     assert shown in ([], list(DUMP_TO_FILE))
-    assert bool(shown) == (page.name in ("README.md", "input.md"))
+    assert bool(shown) == (page.name == "input.md")

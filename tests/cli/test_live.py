@@ -196,7 +196,7 @@ def test_what_a_file_lacks_is_one_line(tmp_path):
 
 @pytest.mark.parametrize("option", ["--context", "--kubeconfig", "--namespace"])
 def test_a_file_needs_no_cluster(option):
-    assert f"{option} goes with a live cluster only" in run("snapshot", NAME, option, "x", code=2).stderr
+    assert f"{option} requires a live cluster" in run("snapshot", NAME, option, "x", code=2).stderr
 
 
 @needs_kubectl
@@ -224,14 +224,14 @@ def test_without_kubectl_the_line_says_so(tmp_path, monkeypatch):
     [
         pytest.param(["solve", NAME, "--live"], "--live takes no INSTANCE", id="Two inputs are one too many"),
         pytest.param(["solve", NAME, "--context", "c"], "--context requires --live", id="No cluster"),
-        pytest.param(["trace", "--live", "--format", "openb"], "do not go together", id="No CSV"),
+        pytest.param(["trace", "--live", "--format", "openb"], "cannot be combined", id="No CSV"),
         pytest.param(["study", NAME, "--context", "c"], "--context requires --live", id="A study of files"),
         pytest.param(["study"], "specify an INSTANCE or --live", id="A study of nothing"),
         pytest.param(
-            ["simulate", "--live"], "beside --live is a SCENARIO", id="A cluster and nothing happens"
+            ["simulate", "--live"], "--live requires a SCENARIO", id="A cluster and nothing happens"
         ),
         pytest.param(["simulate", "--context", "c"], "--context requires --live", id="A scenario's own"),
-        pytest.param(["study", "--live", "--format", "openb"], "do not go together", id="A study of CSV"),
+        pytest.param(["study", "--live", "--format", "openb"], "cannot be combined", id="A study of CSV"),
         pytest.param(["explain", "shop/web-5"], "one INSTANCE and one POD", id="A pod of no cluster"),
     ],
 )

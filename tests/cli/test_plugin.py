@@ -81,7 +81,7 @@ def test_a_simulation_needs_a_scenario():
     [
         pytest.param(["solve", "guard-t"], ["guard-training-job", "guard-two-needed", ":0"], id="Files, too"),
         pytest.param(["solve", "--prefer", "sp"], ["spread", ":4"], id="Choices, and no file"),
-        pytest.param(["instances", "--pa"], ["--path\tPrint where the file is.", ":4"], id="Options"),
+        pytest.param(["instances", "--pa"], ["--path\tPrint the file path.", ":4"], id="Options"),
     ],
 )
 def test_what_kubectl_completes(words, lines):

@@ -98,8 +98,8 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
 @pytest.mark.parametrize(
     "options, words",
     [
-        pytest.param(["--ignore-annotations"], "go with --consolidate only", id="moves without it"),
-        pytest.param(["--consolidate", "--max-price", "1"], "does not go with", id="a limit of the price"),
+        pytest.param(["--ignore-annotations"], "require --consolidate", id="moves without it"),
+        pytest.param(["--consolidate", "--max-price", "1"], "cannot be combined with", id="a limit of the price"),
     ],
 )
 def test_options_that_do_not_go_together_are_told(run, options, words):

@@ -461,4 +461,4 @@ def test_the_commands_of_the_workflow_work(workflow, tmp_path, monkeypatch):
         timed = "--max-ratio" in words
         result = CliRunner().invoke(main, [*words[1:], *(["--repeats", "1"] if timed else [])])
         assert result.exit_code in ((0, 1) if timed else (0,)), result.output
-        assert ("Processor seconds" in result.stdout) == timed
+        assert ("CPU seconds" in result.stdout) == timed

@@ -142,7 +142,7 @@ def test_a_figure_is_drawn_without_a_page(folder):
         pytest.param(["missing.json", "-o", "-"], "no such file", id="no such document"),
         pytest.param(["cluster.yaml", "-o", "-"], "cluster.yaml: must hold one document", id="no document"),
         pytest.param(["plan.json", "-o", "-", "--figure", "tiers"], "requires --plot", id="no plot"),
-        pytest.param(["plan.json", "-o", "-", "--log", "log.jsonl"], "--log goes with", id="no simulation"),
+        pytest.param(["plan.json", "-o", "-", "--log", "log.jsonl"], "--log requires", id="no simulation"),
         pytest.param(
             ["simulation.json", "-o", "-", "--instance", "none"],
             "--instance and --topology-key",
@@ -209,6 +209,6 @@ def test_an_answer_stands_beside_the_reason_and_one_of_another_round_is_refused(
         assert result.stderr.startswith(f"kubestow: error: {words}")
         assert result.stderr.count("\n") == 1
     result = invoke("report", plan, "--why", plan, "-o", str(page), code=2)
-    assert "what is needed is `explain --why -o json`" in result.stderr
+    assert "expected `explain --why -o json`" in result.stderr
     result = invoke("report", str(folder / "study.json"), "--why", plan, "-o", str(page), code=2)
     assert "--why requires a plan or a comparison" in result.stderr

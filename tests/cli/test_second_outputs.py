@@ -41,7 +41,7 @@ def test_a_file_is_not_written_into_a_document_on_standard_output(command, insta
     words, option = ASKED[command]
     code, out, err = run(command, instance, *words, option, "-", "-o", "json")
     assert (code, out) == (2, "")
-    assert f"{option} - and -o json would be in one another's way" in err
+    assert f"{option} - and -o json cannot both write" in err
 
 
 def test_that_nothing_helps_is_an_answer_where_it_cannot_be_saved_either(instance, tmp_path):

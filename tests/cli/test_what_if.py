@@ -90,7 +90,7 @@ def test_rows_are_filtered_and_wide():
         pytest.param(["--scale", "web=3"], "'web' names no object", id="no kind"),
         pytest.param(["--add-nodes", "big=1"], "there is no node group 'big'", id="no group"),
         pytest.param(["--scenario", "nowhere.yaml"], "nowhere.yaml: no such file", id="no file"),
-        pytest.param(["--save", "x.yaml"], "--save writes what the other options change", id="nothing"),
+        pytest.param(["--save", "x.yaml"], "--save requires a change option", id="nothing"),
         pytest.param(["--set", "pod/shop/report:spec.x=1"], "spec.x: an unknown field", id="no such field"),
     ],
 )

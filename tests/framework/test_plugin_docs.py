@@ -1,4 +1,4 @@
-"""docs/plugins.md says what the code says."""
+"""docs/reference/plugins.md says what the code says."""
 
 import re
 
@@ -29,7 +29,7 @@ ROWS = [
 
 def test_the_table_is_current():
     """`make plugins` brings it up to date."""
-    assert current(TEXT) == TEXT, "docs/plugins.md is stale: make plugins"
+    assert current(TEXT) == TEXT, "docs/reference/plugins.md is stale: make plugins"
 
 
 def test_a_row_follows_the_registry_and_keeps_its_reasons():

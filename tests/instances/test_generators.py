@@ -217,7 +217,7 @@ def test_defaults_are_in_range(family):
 def test_the_page_has_the_knobs_of_the_registry():
     """`make families` brings it up to date."""
     text = PAGE.read_text(encoding="utf-8")
-    assert current(text) == text, "docs/generators.md is stale: make families"
+    assert current(text) == text, "docs/reference/generators.md is stale: make families"
     assert current(text.replace("| `density` | 0.7 |", "| `density` | 0.6 |")) == text
 
 

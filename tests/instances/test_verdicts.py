@@ -14,7 +14,7 @@ ROWS = [json.loads(line) for line in gzip.decompress(FILE.read_bytes()).splitlin
 ACCEPTED = [row for row in ROWS if row["accepted"]]
 REFUSED = [row for row in ROWS if not row["accepted"]]
 
-# docs/deviations.md, "What is taken although the API server refuses it".
+# docs/reference/deviations.md, "Lenient validation".
 LENIENT = {
     "dc-cel-authz": "CEL is compiled once a pending pod needs devices",
     "name-upper": "names in capitals",

@@ -66,7 +66,7 @@ Fallbacks
   ───────────────────────────────────────────────────────────────────────────
   shop/c   topology.kubernetes.io/zone   PreemptionFailed   skew 2, maxSkew 1
 
-Left out
+Unscheduled pods
   pods             blocked by         kube-scheduler's message
   ────────────────────────────────────────────────────────────────────────────────
   shop/d, shop/e   NodeResourcesFit   0/2 nodes are available: 2 Insufficient cpu.

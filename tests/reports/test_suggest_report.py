@@ -95,4 +95,4 @@ def test_the_claim_is_as_strong_as_the_proof():
     assert "A cheaper one than the first may exist. The menu has 3 steps." in told(
         (FOUND.model_copy(update={"cheapest": False}),)
     )
-    assert "there is no other of fewer or cheaper kinds" in told((FOUND,), complete=True)
+    assert "there is no further alternative" in told((FOUND,), complete=True)

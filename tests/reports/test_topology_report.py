@@ -68,7 +68,7 @@ Pod groups
 
   A member placed now, a member that ran before, ● other pod placed now, × evicted pod, · free device
 
-Left out
+Unscheduled pods
   pods        blocked by       kube-scheduler's message
   ────────────────────────────────────────────────────────────────────────────────────────────────
   default/n   GangScheduling   waiting for minCount pods from a gang to appear in scheduling queue
@@ -109,7 +109,7 @@ All nodes
 
 
 def test_an_empty_cluster_has_no_box():
-    assert drawn(pod("p")).startswith("All nodes\n\nLeft out\n")
+    assert drawn(pod("p")).startswith("All nodes\n\nUnscheduled pods\n")
 
 
 NARROW = """\

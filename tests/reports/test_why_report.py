@@ -15,7 +15,7 @@ from kubestow.planners.diagnosis.why.question import why
 from kubestow.reports.layout import show
 from kubestow.reports.why import why_report
 
-PAGE = (Path(kubestow.__file__).parent / "docs" / "why.md").read_text(encoding="utf-8")
+PAGE = (Path(kubestow.__file__).parent / "tests/data/why-examples.md").read_text(encoding="utf-8")
 EXAMPLES = dict(
     block.partition("```")[0].split("\n", 1) for block in PAGE.split("```console\n$ kubestow ")[1:]
 )

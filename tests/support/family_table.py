@@ -1,4 +1,4 @@
-"""The tables of families and knobs in docs/generators.md, as the registry has them.
+"""The tables of families and knobs in docs/reference/generators.md, as the registry has them.
 
 Run as a module it brings them up to date:
 
@@ -9,7 +9,7 @@ from kubestow.instances.generators.registry import FAMILIES
 from support.marked_page import command, replaced
 from support.paths import ROOT
 
-PAGE = ROOT / "docs" / "generators.md"
+PAGE = ROOT / "docs/reference/generators.md"
 MARK = "families"
 
 
@@ -18,7 +18,7 @@ def tables():
     lines = []
     for family in FAMILIES.values():
         lines += ["", f"### {family.name}", "", f"{family.title}.", ""]
-        lines += ["| knob | default | values | unit | what it does |", "|---|---|---|---|---|"]
+        lines += ["| parameter | default | values | unit | meaning |", "|---|---|---|---|---|"]
         lines += [
             f"| `{knob.name}` | {knob.default} | {knob.values} | {knob.unit or '–'} | {knob.about} |"
             for knob in family.knobs

@@ -1,4 +1,4 @@
-"""The table of plugins in docs/plugins.md: names, order, weights and files are those of the registries.
+"""The table of plugins in docs/reference/plugins.md, generated from the registries.
 
 The reasons of a plugin are prose and stay as the page has them. Run as a module it brings the table up to
 date:
@@ -18,7 +18,7 @@ from kubestow.framework.vocabulary.default_plugins import PLUGINS
 from support.marked_page import command, replaced
 from support.paths import ROOT
 
-PAGE = ROOT / "docs" / "plugins.md"
+PAGE = ROOT / "docs/reference/plugins.md"
 MARK = "plugins"
 NONE = "–"
 HEAD = "| plugin | weight | rejects with | file |\n|---|---|---|---|\n"

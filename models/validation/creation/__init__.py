@@ -5,7 +5,7 @@ of this package hold for an object without a uid only. One with a uid has been s
 perhaps an older one, whose rules of that time it kept; the server itself lets such an object stay as it is.
 
 An object that kube-apiserver 1.36 accepts is never refused. What it refuses and is taken here all the same is
-listed in docs/deviations.md.
+listed in docs/reference/deviations.md.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""docs/dra.md says what the code says."""
+"""docs/reference/dra.md says what the code says."""
 
 import pytest
 from support.paths import ROOT
@@ -7,7 +7,7 @@ from kubestow.framework.dra.search import MOST_STEPS
 from kubestow.framework.plugins import dynamic_resources
 from kubestow.models.kubernetes.features import KNOWN_GATES
 
-TEXT = (ROOT / "docs" / "dra.md").read_text(encoding="utf-8")
+TEXT = (ROOT / "docs/reference/dra.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("gate", [name for name in KNOWN_GATES if "DRA" in name or "DynamicResource" in name])

@@ -38,7 +38,7 @@ def test_running_a_script_twice_gives_the_same_bytes():
 
 
 def test_the_script_of_the_documentation_does_what_it_says(tmp_path):
-    text = (Path(kubestow.__path__[0]) / "docs" / "queue.md").read_text(encoding="utf-8")
+    text = (Path(kubestow.__path__[0]) / "docs/reference/queue.md").read_text(encoding="utf-8")
     file = tmp_path / "script.yaml"
     file.write_text(re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1])
     [timeline] = read_timelines(file)

@@ -268,7 +268,7 @@ def test_forms_of_one_profile_are_made_once():
 
 
 def test_the_configuration_in_the_documentation_is_accepted():
-    page = (ROOT / "docs" / "groups.md").read_text()
+    page = (ROOT / "docs/reference/groups.md").read_text()
     text = page.partition("```yaml\n")[2].partition("```")[0]
     found = parse_snapshot([("groups.md", text.encode())], name="groups.md").configuration
     assert found.percentage_of_placements_to_score == 50

@@ -18,7 +18,7 @@ from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.state import SearchState
 from kubestow.solver.search.tier_run import TierRun
 
-DOCS = (Path(__file__).parents[3] / "docs" / "model.md").read_text(encoding="utf-8")
+DOCS = (Path(__file__).parents[3] / "docs" / "algorithms.md").read_text(encoding="utf-8")
 
 SCHEDULED = tiers.scheduled(0)
 
