@@ -162,7 +162,7 @@ def test_a_wide_table_has_a_row_for_each_pod_with_priority_class_requests_and_zo
     assert "  pod            priority   class   requests            node   zone   victims\n" in text
     assert "  shop/web-0           10           3 cpu, 1Gi memory   n2\n" in text
     assert "  default/lone         20           1 cpu               n1     east\n" in text
-    left_out = text.partition("Left out\n")[2].splitlines()
+    left_out = text.partition("Unscheduled pods\n")[2].splitlines()
     assert left_out[0].split() == (
         ["pod", "priority", "class", "requests", "blocked", "by", "kube-scheduler's", "message"]
     )
@@ -273,8 +273,8 @@ def test_quiet_and_verbose_are_one_or_the_other():
 
 
 TABLES = sorted(set(main.commands) - {"version", "snapshot", "exporter", "report", "generate", "regress"})
-ALL = {"--output", "--all", "--no-headers", "--quiet", "--verbose"}
-OF_PODS = ALL | {"--namespace", "--all-namespaces", "--selector"}
+ALL = {"--output-format", "--all", "--no-headers", "--quiet", "--verbose"}
+OF_PODS = ALL | {"--namespace", "--all-namespaces", "--pod-selector"}
 
 
 @pytest.mark.parametrize("command", TABLES)

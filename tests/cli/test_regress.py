@@ -362,7 +362,7 @@ def test_a_version_that_does_not_know_a_round_is_told(suite, tmp_path, busy):
     assert "kubestow 0.0.9 failed: no such option" in answer.stdout
 
 
-ALL = {"--output", "--all", "--no-headers", "--quiet", "--verbose"}
+ALL = {"--output-format", "--all", "--no-headers", "--quiet", "--verbose"}
 
 
 @pytest.mark.parametrize("command", sorted(regress.commands))

@@ -57,9 +57,9 @@ Placements (* nominated: after an eviction)
   n2        1   shop/b*
 
 Evictions
-  pod      node   makes room for   violates
-  ──────────────────────────────────────────
-  shop/v   n2     shop/b           shop/keep
+  pod      node   preemptor   violates
+  ─────────────────────────────────────
+  shop/v   n2     shop/b      shop/keep
 
 Fallbacks
   pod      topology key                  criteria           applied
