@@ -37,11 +37,10 @@ markdown_extensions:
   - pymdownx.superfences
 
 nav:
-  - Getting started:
-      - index.md
+  - index.md
+  - Guides:
       - keps.md
       - output.md
-  - Guides:
       - Load a cluster:
           - input.md
           - live.md

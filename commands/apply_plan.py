@@ -34,7 +34,7 @@ Examples:
 @click.option(
     "--scheduler",
     type=click.Choice(["optimal", "greedy"]),
-    help="Which plan, where PLAN is a document of `kubestow compare`.",
+    help="The plan to apply, if PLAN is a comparison.",
 )
 @click.option(
     "--steering",

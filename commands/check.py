@@ -42,11 +42,11 @@ Examples:
 @live_options
 @input_options
 def check(file: str, instance: str | None, printing: Printing, **choices: Any) -> None:
-    """Check what a plan, or an answer of `explain --why`, claims: replay its steps, add up its sums.
+    """Verify a saved result independently of the solver.
 
-    FILE is a document of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or
-    `provision --consolidate`, in JSON or YAML; `-` is standard input. INSTANCE is by default the input that
-    it names. A later snapshot, or --live, shows whether a plan is stale. Exit code 1: a claim does not hold.
+    FILE is the JSON or YAML output of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision
+    --consolidate`, or `-` for standard input. INSTANCE defaults to the input that it names. A later snapshot,
+    or --live, shows whether a plan is stale. Exits with 1 if a claim does not hold.
     """
     from ..api import verification
     from ..models.errors import InputError

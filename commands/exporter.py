@@ -31,7 +31,7 @@ def _parse_interval(ctx: click.Context, param: click.Parameter, value: str) -> f
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
     if not _SHORTEST <= seconds <= _LONGEST:
-        raise click.BadParameter(f"{value!r} is no time to wait: what is needed is 1s to 8760h")
+        raise click.BadParameter(f"{value!r} is out of range: use 1s to 8760h")
     return seconds
 
 
@@ -60,7 +60,7 @@ Examples:
     default="5m",
     show_default=True,
     callback=_parse_interval,
-    help="From the beginning of a round to that of the next one, as 30s, 5m or 1h.",
+    help="Time between the starts of two rounds, such as 30s, 5m or 1h.",
 )
 @click.option(
     "--listen",
@@ -68,7 +68,7 @@ Examples:
     default=_LISTEN,
     show_default=True,
     callback=_parse_address,
-    help="Where /metrics is served; :PORT is all addresses.",
+    help="The address to serve /metrics on; :PORT means all interfaces.",
 )
 @voice_options
 @live_options
@@ -77,19 +77,16 @@ Examples:
 def exporter(
     instance: str | None, once: bool, interval: float, listen: tuple[str, int], **choices: Any
 ) -> None:
-    """Watch what greedy scheduling costs a cluster, as Prometheus metrics.
+    """Serve scheduling gaps as Prometheus metrics.
 
-    Every so often the cluster that kubectl reaches is read (--live, lists only), the round is solved with
-    both schedulers within the time limit, and /metrics has the numbers. A round that cannot be read or solved
-    is counted, and the numbers stay those of the last one that could. An INSTANCE is read anew each time.
-    SIGTERM ends the server with exit code 0, Ctrl-C with 130; with --once the metrics are those of the best
-    plan so far.
+    Periodically reads the cluster or INSTANCE and solves it with both schedulers. After a failed round, the
+    gauges keep their last values. SIGTERM stops the server with exit code 0.
     """
     metrics = _metrics()
     arguments = () if instance is None else (instance,)
     search = search_of(choices)
     if instance is None and not choices["live"]:
-        raise click.UsageError("what is needed is --live or an INSTANCE")
+        raise click.UsageError("specify --live or an INSTANCE")
     if once:
         interrupted = _round(metrics, arguments, search, choices)
         click.echo(metrics.text(), nl=False)
@@ -98,7 +95,7 @@ def exporter(
         return
 
     if instance == "-":
-        raise click.UsageError("standard input can be read once only: it goes with --once")
+        raise click.UsageError("standard input requires --once")
 
     from ..models.errors import KubestowError, is_interrupt
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -15,11 +16,11 @@ from .study_report import is_study, page_of_study
 from .voice import note, progress_told, voice_options
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ..framework.index.cluster import Cluster
     from ..models.snapshot import Snapshot
-    from ..reports.html.reading import Document, Rounds
+    from ..reports.html.reading import Document, Planned, Rounds
     from ..reports.html.timeline import Timeline
     from ..solver.plans.outcome import SolvedRound
 
@@ -100,7 +101,7 @@ def report(
     """
     from ..instances.parsing.documents import the_document
     from ..instances.parsing.files import read_file
-    from ..reports.html.reading import WANTED, Rounds, Simulated, read_document
+    from ..reports.html.reading import WANTED, Planned, Rounds, Simulated, read_document
 
     if output is None and plot is None:
         raise click.UsageError("specify -o FILE for a page, or --plot FILE for a figure")
@@ -120,6 +121,14 @@ def report(
     read = read_document(name, the_document(name, content, WANTED))
     if log is not None and not isinstance(read, Simulated):
         raise click.UsageError("--log requires a result of kubestow simulate")
+    if isinstance(read, Planned):
+        if output is None or plot or whys or topology_key:
+            raise click.UsageError("--plot, --why and --topology-key do not apply to a planner's answer")
+        snapshot = _snapshot(read, instance, choices)
+        with _report_extra():
+            from ..reports.html.page import changes_page
+        _write(output, changes_page(read, snapshot))
+        return
     if not isinstance(read, Rounds) and (instance or topology_key):
         raise click.UsageError("--instance and --topology-key go with a plan or a comparison only")
     if not isinstance(read, Rounds) and whys:
@@ -143,6 +152,18 @@ def _write(output: str, text: str) -> None:
         file.write(text)
 
 
+@contextmanager
+def _report_extra() -> Iterator[None]:
+    """Turn a failed import into the advice to install the extra."""
+    from ..models.errors import KubestowError
+    from ..reports.html.reading import INSTALL
+
+    try:
+        yield
+    except ModuleNotFoundError as error:
+        raise KubestowError(f"kubestow report needs {error.name}: {INSTALL}") from None
+
+
 def _page(
     read: Document,
     solved: Mapping[str, SolvedRound] | None,
@@ -150,14 +171,11 @@ def _page(
     key: str | None,
     proven: Mapping[str, str],
 ) -> str:
-    from ..models.errors import KubestowError
     from ..models.results.study import Study
-    from ..reports.html.reading import INSTALL, Rounds
+    from ..reports.html.reading import Rounds
 
-    try:
+    with _report_extra():
         from ..reports.html.page import round_page, simulation_page, study_page
-    except ModuleNotFoundError as error:
-        raise KubestowError(f"kubestow report needs {error.name}: {INSTALL}") from None
 
     if isinstance(read, Rounds):
         return round_page(read, solved, key, proven)
@@ -221,7 +239,7 @@ def _of_release(snapshot: Snapshot, version: str) -> Cluster:
     return build_cluster(replace(snapshot, kube_version=KubeVersion.parse(version)))
 
 
-def _snapshot(rounds: Rounds, named: Sequence[str], choices: Mapping[str, Any]) -> Snapshot | None:
+def _snapshot(rounds: Rounds | Planned, named: Sequence[str], choices: Mapping[str, Any]) -> Snapshot | None:
     if tuple(named) == (_NONE,):
         return None
     words = named or _recorded(rounds.instance, choices)

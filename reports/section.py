@@ -68,10 +68,10 @@ class Section:
         noun: str,
         most: int | None,
     ) -> None:
-        self._title = title
-        self._columns = columns
-        self._rows = rows
-        self._right = right
+        self.title = title
+        self.columns = columns
+        self.rows = rows
+        self.right = right
         self._rest = rest
         self._kinds = kinds
         self._noun = noun
@@ -82,17 +82,17 @@ class Section:
         layout, most = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
         if self._most is not None:
             most = self._most
-        rows, last = self._rows, ""
+        rows, last = self.rows, ""
         if most is not None and self._kinds and len(rows) > most + 1:
             rows, last = self._grouped(most)
         elif most is not None:
             rows, hidden = cut(rows, most)
             last = f"and {hidden} more {self._rest} ({_EVERY_ROW})" if hidden else ""
         if layout.headers:
-            yield Text(self._title, style="bold")
+            yield Text(self.title, style="bold")
         # Plain text becomes Text: a tier's square brackets are not rich's markup.
         cells = [[Text(cell) if isinstance(cell, str) else cell for cell in row] for row in rows]
-        yield Rows(self._columns, cells, self._right, headings=layout.headers)
+        yield Rows(self.columns, cells, self.right, headings=layout.headers)
         if last:
             yield Text(f"  {last}", style="dim")
 
@@ -106,7 +106,7 @@ class Section:
         total = sum(len(names) for names in kinds.values())
         beyond = f", {hidden} kinds of them left out" if hidden else ""
         last = f"{count(total, self._noun)} grouped by kind{beyond} ({_EVERY_ROW})"
-        return [*self._rows[:alone], *grouped], last
+        return [*self.rows[:alone], *grouped], last
 
     def _example(self, names: Sequence[str]) -> str:
         first = ", ".join(names[:_EXAMPLES])

@@ -1,7 +1,6 @@
 "use strict";
 // The cluster as a map: nodes by zone and rack. A domain draws its nodes when it is unfolded.
-const MANY = 1200; // more nodes than this are folded at first
-const SMALL = 60; // up to so many nodes domains stand beside each other
+const SMALL = 60; // larger clusters start collapsed; the same as in pools.py
 const KINDS = [
   ["running", "ran", "○"],
   ["placed", "new", "●"],
@@ -117,6 +116,8 @@ byId("levels").textContent = LEVELS.length
   ? `By ${LEVELS.map((key) => data.keys[key]).join(", then ")}.`
   : "";
 
+if (!LEVELS.length && nodes.length > SMALL) LEVELS.push("zone"); // one box, so that it can collapse
+
 function summed(list, state) {
   const r = Number(byId("resource").value);
   const there = list.reduce((sum, n) => sum + (nodes[n].allocatable[r] ?? 0), 0);
@@ -175,7 +176,7 @@ function domains(list, depth) {
     return box;
   });
 }
-let unfolded = nodes.length <= MANY;
+let unfolded = nodes.length <= SMALL;
 const opened = (value, part) => unfolded || part.includes(current);
 function drawMap() {
   tiles.clear();
@@ -258,7 +259,7 @@ byId("resource").append(...data.resources.map((name, r) => option(r, name)));
 document.querySelector(".if-resources").hidden = !data.resources.length;
 for (const id of ["state", "resource"]) byId(id).addEventListener("input", drawMap);
 map.classList.toggle("small", nodes.length <= SMALL);
-byId("unfold").hidden = nodes.length <= MANY || !LEVELS.length;
+byId("unfold").hidden = nodes.length <= SMALL || !LEVELS.length;
 byId("unfold").addEventListener("click", () => {
   unfolded = !unfolded;
   byId("unfold").setAttribute("aria-pressed", unfolded);

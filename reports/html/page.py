@@ -10,6 +10,7 @@ import base64
 import hashlib
 from functools import cache
 from importlib.resources import files
+from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final
 
 import jinja2
@@ -22,7 +23,9 @@ from ..study import conclusion as study_conclusion
 from ..study_tables import conclusion as statistics_conclusion
 from ..study_tables import tables
 from .answers import conclusion, evictions, headlines, left_out, other_decisions, search_progress, tier_rows
+from .changes import content
 from .cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
+from .pools import pool_summary
 from .rules import budget_rows, seats, spread_rows
 from .timeline import event_rows
 
@@ -31,19 +34,19 @@ if TYPE_CHECKING:
 
     from ...models.results.study import Study
     from ...models.results.study_report import StudyReport
+    from ...models.snapshot import Snapshot
     from ...solver.plans.outcome import SolvedRound
-    from .reading import Rounds, Simulated
+    from .reading import Planned, Rounds, Simulated
     from .timeline import Timeline
 
 _FOLDER: Final = files(__package__)
-_CHARTS: Final = ("uPlot.iife.min.js", "uPlot.min.css")
-"""uPlot 1.6.32 (https://github.com/leeoniya/uPlot, MIT): the charts of simulations and searches."""
 
 _SCRIPTS: Final = {
     "round": ("round.js", "map.js", "detail.js"),
     "study": ("study.js",),
     "simulation": (),
     "statistics": (),
+    "changes": (),
 }
 """What runs on a page beside `report.js`, by the kind of its data, in this order."""
 
@@ -93,15 +96,29 @@ def round_page(
         data |= cluster_data(cluster, states, seen["key"])
         data |= {"podGroups": seen["groups"], "devices": seen["devices"]}
         facts |= {
+            "pools": pool_summary(cluster, states),
             "totals": totals(cluster, states),
             # two releases judge constraints by rules of their own
             "spread": [] if rounds.upgrade else spread_rows(cluster, states),
             "budgets": budget_rows(cluster, plans),
         }
-    charts = _CHARTS if data["progress"] else ()
+    charts = bool(data["progress"])
     return _page(
         "round.html.j2", data, facts, charts=charts, states=[BEFORE, *plans], whole=solved is not None
     )
+
+
+def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
+    """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer."""
+    (title, *lines), body = content(answer, snapshot)
+    facts = {
+        "title": title,
+        "conclusion": lines[0].removeprefix("ours:").strip() if lines else "",
+        "lines": lines[1:],
+        "notes": answer.notes or (),
+        "body": groupby(body, lambda block: isinstance(block, str)),
+    }
+    return _page("changes.html.j2", {"kind": "changes"}, facts, whole=snapshot is not None)
 
 
 def study_page(study: Study) -> str:
@@ -146,7 +163,7 @@ def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | No
         "seed": simulated.seed,
         "notes": notes,
     }
-    charts = _CHARTS if drawn else ()
+    charts = bool(drawn)
     return _page("simulation.html.j2", {"kind": "simulation", "timelines": drawn}, facts, charts=charts)
 
 
@@ -155,11 +172,11 @@ def _page(
     data: Mapping[str, Any],
     facts: Mapping[str, Any],
     *,
-    charts: tuple[str, ...] = (),
+    charts: bool = False,
     **more: Any,
 ) -> str:
     kind = data["kind"]
-    names = (*charts, "report.css", "report.js", *_SCRIPTS[kind])
+    names = ("report.css", "report.js", *_SCRIPTS[kind])
     if charts:
         names = (*names, "charts.js", _CHARTED[kind])
     styles = [_text(name) for name in names if name.endswith(".css")]
@@ -173,7 +190,6 @@ def _page(
             scripts=[Markup(script) for script in scripts],
             hashes=[_hash(script) for script in scripts],
             version=__version__,
-            licence=_text("uPlot.LICENSE") if charts else "",
             **facts,
             **more,
         )

@@ -11,7 +11,12 @@ from pydantic.alias_generators import to_camel
 from ...models.errors import InputError
 from ...models.plan import Comparison, Plan, Upgrade
 from ...models.plan_model import check_version
+from ...models.results.consolidation import Consolidation
+from ...models.results.drain import Drain
+from ...models.results.provision import Provision
+from ...models.results.rebalance import Rebalance
 from ...models.results.study import Study
+from ...models.results.what_if import WhatIf
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -128,12 +133,14 @@ class Rounds:
 
 
 Document = Rounds | Study | Simulated
+Planned = Drain | Rebalance | Provision | Consolidation | WhatIf
 
 INSTALL: Final = "pip install 'kubestow[report]'"
 """What brings the libraries of pages and figures."""
 
 WANTED: Final = (
-    "a document that solve, compare, study or simulate prints with -o json, or the folder of study --into"
+    "a document that solve, compare, drain, rebalance, provision, what-if, study or simulate "
+    "prints with -o json, or the folder of study --into"
 )
 
 OF_A_POD: Final = (
@@ -141,17 +148,22 @@ OF_A_POD: Final = (
 )
 
 _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
+    "inNameOrder": ("drain", Drain),
+    "goal": ("rebalance", Rebalance),
+    "purchase": ("provision", Provision),
+    "priceNow": ("provision --consolidate", Consolidation),
+    "scenarios": ("what-if", WhatIf),
     "optimal": ("compare", Comparison),
     "before": ("compare --against", Upgrade),
     "instances": ("study", Study),
     "runs": ("simulate", Simulated),
     "steps": ("solve", Plan),
 }
-"""By a field that no other document has: which command writes it, and what it is."""
+"""The command and model of a document, by the first of these fields that it has."""
 
 
-def read_document(name: str, found: Any) -> Document:
-    """Recognise a document of `-o json` or `-o yaml`, of `solve`, `compare`, `study` or `simulate`.
+def read_document(name: str, found: Any) -> Document | Planned:
+    """Recognise a document of `-o json` or `-o yaml`.
 
     Parameters
     ----------
@@ -169,7 +181,7 @@ def read_document(name: str, found: Any) -> Document:
     if isinstance(found, dict) and "answer" in found:
         raise InputError(name, "", "", OF_A_POD)
     kinds = [field for field in _KINDS if isinstance(found, dict) and field in found]
-    if not kinds:
+    if not kinds or "podsPerCopy" in found:  # a result of `fit` also has `optimal`
         raise InputError(name, "", "", f"is not {WANTED}")
     return _validated(name, *_KINDS[kinds[0]], found)
 
@@ -182,7 +194,7 @@ def _plans(read: BaseModel) -> tuple[Plan, ...]:
     return (read,) if isinstance(read, Plan) else ()
 
 
-def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Document:
+def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Document | Planned:
     try:
         read = kind.model_validate(found)
         for plan in _plans(read):
@@ -204,5 +216,5 @@ def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Do
         return Rounds({read.kube_version: read.before, read.against: read.after}, upgrade=read)
     if isinstance(read, Plan):
         return Rounds({read.scheduler: read})
-    assert isinstance(read, Study | Simulated)
+    assert isinstance(read, Study | Simulated | Planned)
     return read

@@ -219,11 +219,11 @@ def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypat
 @pytest.mark.parametrize(
     "arguments, words",
     [
-        ([], "what is needed is --live or an INSTANCE"),
+        ([], "specify --live or an INSTANCE"),
         ([INSTANCE, "--interval", "often"], "Invalid value for '--interval': 'often' is not a duration"),
-        ([INSTANCE, "--interval", "0s"], "Invalid value for '--interval': '0s' is no time to wait"),
+        ([INSTANCE, "--interval", "0s"], "Invalid value for '--interval': '0s' is out of range"),
         ([INSTANCE, "--interval", "1000000000h"], "Invalid value for '--interval': '1000000000h' is no time"),
-        (["-"], "standard input can be read once only: it goes with --once"),
+        (["-"], "standard input requires --once"),
         ([INSTANCE, "--listen", ":²"], "Invalid value for '--listen': ':²' is not an address"),
         ([INSTANCE, "--listen", "nowhere"], "Invalid value for '--listen': 'nowhere' is not an address"),
         ([INSTANCE, "--listen", ":70000"], "Invalid value for '--listen': ':70000' is not an address"),

@@ -165,3 +165,34 @@ def test_no_page_has_another_way_to_dump_a_cluster(page):
     shown = re.findall(r"^ +(kubectl get (?!pod ).*)$", page.read_text(encoding="utf-8"), re.MULTILINE)
     assert shown in ([], list(DUMP_TO_FILE))
     assert bool(shown) == (page.name == "input.md")
+
+
+def test_every_summary_fits_on_one_line_of_80_columns():
+    lines = run("--help", COLUMNS="80").splitlines()
+    for name, command in main.commands.items():
+        [line] = [line for line in lines if line.startswith(f"  {name} ")]
+        assert line.endswith(command.help.splitlines()[0])
+        assert len(line) <= 80
+
+
+@pytest.mark.parametrize(
+    "command, new, old",
+    [
+        ("solve", "--time-limit 1m30s --output-format json", "--time-limit 90 -o json"),
+        ("solve", "--input-format openb --pod-selector a=b", "--format openb -l a=b"),
+        ("study", "--scheduler-timeout 5m", "--scheduler-timeout 300"),
+        ("compare", "--against-version 1.34", "--against 1.34"),
+        ("drain", "--node-selector a=b", "-l a=b"),
+        ("generate", "--output-file x --output-format json", "-o x --format json"),
+    ],
+)
+def test_spellings_are_equivalent(command, new, old):
+    parse = main.commands[command].make_context
+    assert parse(command, new.split()).params == parse(command, old.split()).params
+
+
+def test_a_format_given_as_a_file_name_gets_a_warning(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(main, ["snapshot", "guard-service", "-o", "json"])
+    assert "names a file, not a format" in result.stderr
+    assert (tmp_path / "json").exists()

@@ -99,7 +99,9 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
     "options, words",
     [
         pytest.param(["--ignore-annotations"], "require --consolidate", id="moves without it"),
-        pytest.param(["--consolidate", "--max-price", "1"], "cannot be combined with", id="a limit of the price"),
+        pytest.param(
+            ["--consolidate", "--max-price", "1"], "cannot be combined with", id="a limit of the price"
+        ),
     ],
 )
 def test_options_that_do_not_go_together_are_told(run, options, words):

@@ -117,7 +117,7 @@ def test_a_trace_of_two_files_is_an_instance():
 
 def test_a_simulation_has_charts_with_its_log(folder):
     document, log = str(folder / "simulation.json"), str(folder / "log.jsonl")
-    assert "uPlot" in invoke("report", document, "--log", log, "-o", "-").stdout
+    assert "stepChart" in invoke("report", document, "--log", log, "-o", "-").stdout
     assert "sums only" in invoke("report", document, "-o", "-").stdout
 
 

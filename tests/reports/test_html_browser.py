@@ -7,6 +7,7 @@ import pytest
 from support.builders import budget, cluster, group, node, pod
 from support.devices import claim, device_class, gpu, slice_on, user
 
+import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
@@ -15,7 +16,7 @@ from kubestow.models.results.study import StudiedInstance, StudiedTier, Study
 from kubestow.models.search_point import SearchPoint
 from kubestow.planners.comparison.compare import compare, compared
 from kubestow.planners.comparison.upgrade import upgrade
-from kubestow.reports.html.page import round_page, simulation_page, study_page
+from kubestow.reports.html.page import changes_page, round_page, simulation_page, study_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
 from kubestow.solver.api import SolveOptions, solve_greedy
@@ -412,7 +413,7 @@ def test_a_search_has_its_charts_and_the_same_as_a_table(browser, tmp_path):
     found = plan.model_copy(update={"scheduler": "optimal", "stats": stats, "tiers": tiers})
     file.write_text(round_page(Rounds({"optimal": found})))
     with opened(browser, file, viewport=PHONE) as page:
-        assert page.locator("#progress canvas").count() == 2
+        assert page.locator("#progress [role=img] svg").count() == 2
         spoken = [item.get_attribute("aria-label") for item in page.locator("#progress [role=img]").all()]
         assert spoken == [
             "a over 1.5 s: best plan 3 at first, 5 at the end; bound 9 at first, 5 at the end",
@@ -436,7 +437,30 @@ def test_a_simulation_has_its_charts(browser, tmp_path):
     file = tmp_path / "simulation.html"
     file.write_text(simulation_page(document, timelines(document, "log", log(*STORY))))
     with opened(browser, file, viewport=PHONE) as page:
-        assert page.locator("canvas").count() == 5
+        assert page.locator("[role=img] svg").count() == 5
         spoken = page.locator("#charts [role=img]").first.get_attribute("aria-label")
         assert spoken == "pods waiting over time: greedy 2 at most, 0 at the end"
+        assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+def test_a_large_cluster_opens_with_a_summary(browser, tmp_path):
+    nodes = [node(f"n{k}", zone="ab"[k % 2], cpu="1").label(pool="web") for k in range(100)]
+    snapshot = cluster(nodes, pod("p").req(cpu="1"))
+    plan = solve_greedy(snapshot)
+    file = tmp_path / "large.html"
+    file.write_text(round_page(Rounds({"greedy": plan}), {"greedy": reopen(build_cluster(snapshot), plan)}))
+    with opened(browser, file) as page:
+        cells = page.locator("main tbody tr").first.locator("td").all_inner_texts()
+        assert cells[:7] == ["web", "a", "50", "0", "1", "0%", "2%"]
+        assert page.locator(".tile").count() == 0
+        page.locator("#unfold").click()
+        assert page.locator(".tile").count() == 100
+
+
+def test_a_drain_page_fits_a_phone_and_keeps_names_as_text(browser, tmp_path):
+    snapshot = cluster(node("a"), node("b"), pod(HOSTILE).owned("ReplicaSet/web").on("a"))
+    file = tmp_path / "drain.html"
+    file.write_text(changes_page(ks.drain(snapshot, ["a"]).answer, snapshot))
+    with opened(browser, file, viewport=PHONE) as page:
+        assert HOSTILE in page.get_by_label("Moves by batch").inner_text()
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")

@@ -131,7 +131,7 @@ def test_charts_are_there_only_with_a_log():
     without, drawn = (
         simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*STORY)))
     )
-    assert "uPlot.paths.stepped" in drawn
+    assert "stepChart" in drawn
     assert "The document has sums only." in without
     assert "The document has sums only." not in drawn
     assert len(drawn) > len(without) + 40_000

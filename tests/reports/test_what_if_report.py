@@ -30,7 +30,7 @@ Tiers, most important first
   scheduled[priority=10]        1       1        1       1       1        1
 
 test
-  nodes that are gone: n2
+  removed nodes: n2
   recreated pods: shop/r
 In the optimum 2 pods would wait.
 With greedy 2 pods would wait.

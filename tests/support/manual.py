@@ -20,7 +20,7 @@ def commands(page):
 
 
 def run(command):
-    return CliRunner().invoke(main, shlex.split(command)[1:])
+    return CliRunner().invoke(main, shlex.split(command)[1:], env={"COLUMNS": "120"})
 
 
 def masked(text):

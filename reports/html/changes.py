@@ -1,0 +1,171 @@
+"""The content of a planner's page: its report, the nodes before and after, and the moves by batch."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from itertools import takewhile
+from typing import TYPE_CHECKING
+
+from ...models.errors import KubestowError
+from ...models.results.consolidation import Consolidation
+from ...models.results.drain import Drain
+from ...models.results.provision import Provision
+from ...models.results.rebalance import Rebalance
+from ...models.results.what_if import WhatIf
+from ..consolidation import consolidation_report
+from ..drain import drain_report
+from ..provision import provision_report
+from ..rebalance import rebalance_report
+from ..what_if import what_if_report
+from .pools import TITLE, UNKNOWN, pool_and_zone
+from .tables import Table, blocks
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator, Mapping
+
+    from rich.console import RenderableType
+
+    from ...models.kubernetes.pod import Pod
+    from ...models.results.consolidation import ConsolidationPlan
+    from ...models.results.provision import BoughtNodes
+    from ...models.results.rebalance import Rebalancing
+    from ...models.snapshot import Snapshot
+    from .reading import Planned
+
+Transfer = tuple[str, str | None, str | None]
+"""A pod with its old and new node."""
+
+
+@dataclass(frozen=True)
+class _Change:
+    """The effect of an answer on the nodes. `added` gives the pool and zone of each new node."""
+
+    transfers: list[Transfer]
+    added: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    gone: Collection[str] = ()
+    status: str = "removed"
+    suffix: str = ""
+
+
+def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
+    """Return the headline and the body. Without the instance, node and pod totals are omitted."""
+    report = list(blocks(_report(answer)))
+    headline = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]
+    body = report[len(headline) :]
+    if isinstance(answer, Rebalance | Consolidation):
+        body = [_batches(answer.optimal) if isinstance(b, Table) and b.title == "Moves" else b for b in body]
+    pods = snapshot.pods if snapshot else ()
+    ignored = {pod.key for pod in pods if _is_ignored(pod)}
+    homes = {pod.key: pod.spec.node_name for pod in pods}
+    if isinstance(answer, WhatIf):  # scenarios are compared with the outcome of the unchanged round
+        homes |= answer.before.optimal.placed()
+        for eviction in answer.before.optimal.evictions:
+            homes.pop(eviction.pod, None)
+    before = Counter(node for pod, node in homes.items() if node and pod not in ignored)
+    tables = [t for change in _changes(answer) for t in _nodes(change, snapshot, before, ignored) if t.rows]
+    return headline, [*tables, *body]
+
+
+def _report(answer: Planned) -> RenderableType:
+    match answer:
+        case Drain():
+            return drain_report(answer)
+        case Rebalance():
+            return rebalance_report(answer)
+        case Consolidation():
+            return consolidation_report(answer)
+        case Provision():
+            return provision_report(answer)
+    return what_if_report(answer)
+
+
+def _is_ignored(pod: Pod) -> bool:
+    return (
+        pod.status.phase in ("Succeeded", "Failed")
+        or pod.metadata.deletion_timestamp is not None
+        or any(owner.kind in ("DaemonSet", "Node") for owner in pod.metadata.owner_references)
+    )
+
+
+def _changes(answer: Planned) -> Iterator[_Change]:
+    match answer:
+        case Drain():
+            moves = [move for stage in answer.stages for batch in stage.batches for move in batch.moves]
+            gone = answer.nodes if answer.verdict == "possible" and answer.rolling is None else ()
+            yield _Change([(m.pod, m.source, m.target) for m in moves], gone=gone, status="drained")
+        case Rebalance():
+            yield _Change(_transfers(answer.optimal), gone=answer.optimal.freed, status="emptied")
+        case Consolidation():
+            plan = answer.optimal
+            yield _Change(_transfers(plan), _added(plan.bought), [item.node for item in plan.returned])
+        case Provision():
+            placed = answer.plan.placed().items()
+            yield _Change(
+                [(p, None, n) for p, n in placed if p not in answer.daemons], _added(answer.purchase.bought)
+            )
+        case WhatIf():
+            for scenario in answer.scenarios:
+                yield _Change(
+                    [(p.pod, p.before, p.after) for p in scenario.pods if p.pod not in scenario.daemons],
+                    dict.fromkeys(scenario.new_nodes, ("new nodes", UNKNOWN)),
+                    scenario.lost_nodes,
+                    suffix=f": {scenario.name}",
+                )
+
+
+def _transfers(plan: Rebalancing | ConsolidationPlan) -> list[Transfer]:
+    return [
+        *((m.pod, m.source, m.target) for m in plan.moves),
+        *((b.pod, None, b.node) for b in plan.bindings),
+    ]
+
+
+def _added(bought: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
+    return {node: (item.group, item.zone or UNKNOWN) for item in bought for node in item.nodes}
+
+
+def _nodes(
+    change: _Change, snapshot: Snapshot | None, before: Counter[str], ignored: Collection[str]
+) -> Iterator[Table]:
+    transfers = [transfer for transfer in change.transfers if transfer[0] not in ignored]
+    leaving = Counter(old for _, old, _ in transfers if old)
+    arriving = Counter(new for _, _, new in transfers if new)
+    status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.gone, change.status)
+    changed = sorted({*status, *leaving, *arriving})
+    columns = ["node", "change", "pods leaving", "pods arriving"]
+    rows = [[node, status.get(node, ""), str(leaving[node]), str(arriving[node])] for node in changed]
+    if snapshot is not None:
+        places = {node.name: pool_and_zone(node) for node in snapshot.nodes} | dict(change.added)
+        if missing := [node for node in changed if node not in places]:
+            raise KubestowError(
+                f"{snapshot.name}: has no node {missing[0]}; pass the answer's input as --instance"
+            )
+        after = before + arriving - leaving
+        columns += ["pods before", "pods after"]
+        rows = [[*row, str(before[row[0]]), str(after[row[0]])] for row in rows]
+        pools = defaultdict(list)
+        for node, place in places.items():
+            pools[place].append(
+                (node not in change.added, node not in change.gone, before[node], after[node])
+            )
+        yield Table(
+            TITLE + change.suffix,
+            ["pool", "zone", "nodes before", "nodes after", "pods before", "pods after"],
+            [[*key, *(str(sum(c)) for c in zip(*pools[key], strict=True))] for key in sorted(pools)],
+            range(2, 6),
+        )
+    yield Table(f"Changed nodes{change.suffix}", columns, rows, range(2, 6))
+
+
+def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
+    moves = {move.pod: move for move in plan.moves}
+    rows, batch, bound = [], 0, True
+    for step in plan.steps:
+        if step.bind:
+            bound = True
+        elif step.mark or step.leave:
+            batch, bound = batch + bound, False
+        if move := moves.get(step.mark or ""):
+            rows.append([str(batch), move.pod, move.source, move.target])
+    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows)

@@ -1,0 +1,44 @@
+"""Convert a terminal report to paragraphs and tables, so that a page says the same as its command."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from rich.console import Console, Group
+from rich.text import Text
+
+from ..section import Section
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
+
+    from rich.console import RenderableType
+
+
+@dataclass(frozen=True)
+class Table:
+    """A titled table of plain text; `numbers` are the indices of right-aligned columns."""
+
+    title: str
+    columns: Sequence[str]
+    rows: Sequence[Sequence[str]]
+    numbers: Collection[int] = ()
+
+
+def blocks(report: RenderableType) -> Iterator[Table | str]:
+    """Yield a report's tables, with every row, and its non-empty lines."""
+    if isinstance(report, Group):
+        for part in report.renderables:
+            yield from blocks(part)
+    elif isinstance(report, Section):
+        rows = [[_plain(cell) for cell in row] for row in report.rows]
+        yield Table(report.title, report.columns, rows, report.right)
+    else:
+        yield from filter(None, map(str.strip, _plain(report).splitlines()))
+
+
+def _plain(item: RenderableType) -> str:
+    if isinstance(item, str | Text):
+        return str(item)
+    return "".join(segment.text for segment in Console(width=10_000).render(item)).strip()
