@@ -81,22 +81,22 @@ format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 examples: $(STAMP) ## update the command output shown in the manual
 	PYTHONPATH=tests $(BIN)/python -m support.manual
 
-picture: $(STAMP) ## draw the arrows between rooms anew in docs/architecture.md
+picture: $(STAMP) ## update the package diagram in docs/architecture.md
 	PYTHONPATH=tests $(BIN)/python -m support.import_graph --write
 
 plugins: $(STAMP) ## bring the table of plugins in docs/reference/plugins.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.plugin_table --write
 
-families: $(STAMP) ## bring the families and knobs in docs/reference/generators.md up to date
+families: $(STAMP) ## bring the generator parameters in docs/reference/generators.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.family_table --write
 
 release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.release_tables --write
 
-report-pictures: $(STAMP) ## take the pictures of docs/report.md anew (Chromium)
+report-pictures: $(STAMP) ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.report_pictures
 
-bench: $(STAMP) ## measure everything (hours; may be taken up again) and write docs/benchmarks.md
+bench: $(STAMP) ## measure everything (hours; resumable) and write docs/benchmarks.md
 	$(INSTALL) --no-build-isolation --editable '.[bench]'
 	$(BIN)/python -m benchmarks --write --resume
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
 
-from .contest import HOW_TO_READ, columns, contest, present, raw
+from .contest import columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
@@ -66,8 +66,7 @@ KUEUE = register(
         about="""
 Generated nodes with 8 GPUs, in racks of 20 and blocks of 100. About a third of the GPUs are in use, and the
 queue asks for more than the rest. Small Workloads require a rack. Large ones require a block, and a share of
-those also a rack for each slice of four pods."""
-        + HOW_TO_READ,
+those also a rack for each slice of four pods.""",
         cases=tuple(
             {"nodes": 1000, "workloads": 100, "sliced": share, "seconds": 60.0} for share in (0.0, 0.5)
         ),

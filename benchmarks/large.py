@@ -1,4 +1,4 @@
-"""Large rounds by the clock, planned by kubestow alone: the rivals can't build most of them."""
+"""Large rounds, most of which the baseline solvers cannot build."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -7,20 +7,15 @@ from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 
 from .contest import Result, contest, raw, told
-from .openb import trace
 from .registry import BenchSpec, Case, Column, Row, register
 
 
-def measure(nodes: int, apps: int, pods_per_node: int, shuffle: int | None, seconds: float) -> dict[str, Any]:
-    """Plan a cluster half in use, or with a shuffle a part of the openb trace with its GPUs as devices."""
-    if shuffle is None:
-        snapshot = snapshot_of(deployments(nodes, seed=1, apps=apps, demand=1.2, pods_per_node=pods_per_node))
-    else:
-        snapshot = trace(nodes, shuffle, gpus="devices")
+def measure(nodes: int, apps: int, pods_per_node: int, seconds: float) -> dict[str, Any]:
+    """Solve a generated half-full cluster."""
+    snapshot = snapshot_of(deployments(nodes, seed=1, apps=apps, demand=1.2, pods_per_node=pods_per_node))
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
     told = raw(contest(snapshot, seconds, ("ours",)))
-    kind = "half used" if shuffle is None else f"openb, shuffle {shuffle}"
-    return {**told, "kind": kind, "pending": pending, "running": len(snapshot.pods) - pending}
+    return {**told, "kind": "half used", "pending": pending, "running": len(snapshot.pods) - pending}
 
 
 def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
@@ -65,13 +60,8 @@ def half_used(nodes: int, apps: int, seconds: float, pods_per_node: int = 10) ->
         "nodes": nodes,
         "apps": apps,
         "pods_per_node": pods_per_node,
-        "shuffle": None,
         "seconds": seconds,
     }
-
-
-def of_trace(nodes: int, shuffle: int, seconds: float) -> Case:
-    return {**half_used(nodes, 0, seconds, 0), "shuffle": shuffle}
 
 
 LARGE = register(
@@ -88,11 +78,6 @@ any tier. Times are wall time after loading.""",
             half_used(10000, 200, 300.0),
             half_used(300, 60, 30.0, pods_per_node=33),
             half_used(300, 60, 30.0, pods_per_node=100),
-            *(
-                of_trace(nodes, shuffle, seconds)
-                for nodes, seconds in ((304, 30.0), (1523, 90.0))
-                for shuffle in (1, 2, 3)
-            ),
         ),
         quick=(half_used(6, 4, 0.5),),
         measure=measure,

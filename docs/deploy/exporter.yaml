@@ -1,4 +1,4 @@
-# kubestow exporter in a cluster: it lists what plays a part in a round, and serves metrics. It writes nothing.
+# kubestow exporter in a cluster: it lists scheduling resources and serves metrics. It writes nothing.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -105,7 +105,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: exporter
-        # docs/exporter.md says what the image has to hold: kubestow[exporter] and kubectl
+        # The image needs kubestow[exporter] and kubectl
         image: registry.example.com/kubestow:latest
         command: [kubestow]
         args: [exporter, --live, --listen=:9899, --interval=5m, --time-limit=60, --workers=2]

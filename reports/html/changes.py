@@ -64,7 +64,8 @@ def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list
             homes.pop(eviction.pod, None)
     before = Counter(node for pod, node in homes.items() if node and pod not in ignored)
     tables = [t for change in _changes(answer) for t in _nodes(change, snapshot, before, ignored) if t.rows]
-    return headline, [*tables, *body]
+    lead = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
+    return headline, [*body[:lead], *tables, *body[lead:]]
 
 
 def _report(answer: Planned) -> RenderableType:

@@ -80,7 +80,7 @@ function table(container, columns, nothing) {
   const whole = element("table", { role: "table", class: "grows" }, head, body);
   const frame = element(
     "div",
-    { class: "scroll", role: "region", tabindex: "0", "aria-labelledby": title },
+    { class: "scroll tall", role: "region", tabindex: "0", "aria-labelledby": title },
     whole,
   );
   const more = element("button", { type: "button", class: "more" });
