@@ -117,9 +117,9 @@ def compare(
     if against is not None and without_evictions:
         raise click.UsageError("--against and --without-evictions cannot be combined")
     if against is not None and fail_on_regression:
-        raise click.UsageError("--against and --fail-on-regression do not go together")
+        raise click.UsageError("--against and --fail-on-regression cannot be combined")
     if against is not None and against == choices["kube_version"]:
-        raise click.UsageError(f"--against takes another release than --kube-version {against}")
+        raise click.UsageError(f"--against must differ from --kube-version {against}")
     if against is not None:
         with operation(instances, choices) as (cluster, search):
             upgraded = rounds.compare(cluster, against=against, **search)

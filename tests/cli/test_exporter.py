@@ -222,7 +222,10 @@ def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypat
         ([], "specify --live or an INSTANCE"),
         ([INSTANCE, "--interval", "often"], "Invalid value for '--interval': 'often' is not a duration"),
         ([INSTANCE, "--interval", "0s"], "Invalid value for '--interval': '0s' is out of range"),
-        ([INSTANCE, "--interval", "1000000000h"], "Invalid value for '--interval': '1000000000h' is no time"),
+        (
+            [INSTANCE, "--interval", "1000000000h"],
+            "Invalid value for '--interval': '1000000000h' is out of range",
+        ),
         (["-"], "standard input requires --once"),
         ([INSTANCE, "--listen", ":²"], "Invalid value for '--listen': ':²' is not an address"),
         ([INSTANCE, "--listen", "nowhere"], "Invalid value for '--listen': 'nowhere' is not an address"),

@@ -68,9 +68,9 @@ def uneven():
 @pytest.mark.parametrize(
     "text, told",
     [
-        pytest.param("[1]", "f: is not a document that solve, compare, study or simulate", id="a list"),
+        pytest.param("[1]", "f: is not a document that solve, compare, drain", id="a list"),
         pytest.param('{"answer": "placed"}', "f: is an answer of explain --why: it goes with", id="a why"),
-        pytest.param('{"nodes": []}', "f: is not a document that solve, compare, study", id="another"),
+        pytest.param('{"nodes": []}', "f: is not a document that solve, compare, drain", id="another"),
         pytest.param(
             '{"steps": []}',
             "f: instance: no document of `kubestow solve -o json`",

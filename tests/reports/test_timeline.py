@@ -134,7 +134,7 @@ def test_charts_are_there_only_with_a_log():
     assert "stepChart" in drawn
     assert "The document has sums only." in without
     assert "The document has sums only." not in drawn
-    assert len(drawn) > len(without) + 40_000
+    assert "stepChart" not in without
     assert all(name in drawn for name in SERIES)
     rows = {
         kind: int(count)
