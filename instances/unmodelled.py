@@ -43,7 +43,7 @@ def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:
     if jobs := [counts.pop(kind) for kind in sorted(_JOBS & counts.keys())]:
         yield f"not modelled: {', '.join(jobs)}; only their pods, Kueue Workloads and PodGroups count"
     if counts:
-        yield f"ignored kinds: {', '.join(counts.values())}"
+        yield f"kinds that play no part: {', '.join(counts.values())}"
 
 
 def pending_pods(snapshot: Snapshot) -> int:

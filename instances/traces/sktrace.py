@@ -112,7 +112,7 @@ class TraceReader:
     def notes(self) -> tuple[str, ...]:
         """Return a note on the kinds that play no part, if there are some."""
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(self.ignored.items()))
-        return (f"the trace has ignored kinds: {kinds}",) if kinds else ()
+        return (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
 
     def _refuse_version(self, version: object) -> None:
         if version != _VERSION:

@@ -104,7 +104,7 @@ def test_a_bug_leaves_its_dump(monkeypatch, tmp_path):
         (["compare", "--against", "next"], "--against: 'next' is not a release that is known; known are"),
         (
             ["compare", "--kube-version", "1.36", "--against", "1.36"],
-            "--against takes another release than --kube-version 1.36",
+            "--against must differ from --kube-version 1.36",
         ),
         (
             ["compare", "--against", "1.34", "--fail-on-regression", __file__],

@@ -243,7 +243,7 @@ def test_a_quiet_command_has_no_notes(command, tmp_path):
         manifest(cluster(*OBJECTS)) + "\n---\napiVersion: x.io/v1\nkind: Odd\nmetadata: {name: o}\n"
     )
     words = [command, str(file), *(["lone"] if command == "explain" else [])]
-    assert "ignored kinds: 1 Odd" in run(*words).stderr
+    assert "kinds that play no part: 1 Odd" in run(*words).stderr
     quiet = run(*words, "-q")
     assert quiet.stderr == ""
     assert quiet.stdout.splitlines()[0] == run(*words).stdout.splitlines()[0]

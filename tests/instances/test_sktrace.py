@@ -63,7 +63,7 @@ def test_where_a_pod_ran_is_left_out(trace):
 def test_kinds_that_play_no_part_are_noted_and_time_goes_on(trace):
     written(trace, event(0, CRON_JOB), event(60, deleted=[CRON_JOB]))
     found = load_sktrace(trace)
-    assert found.notes == ("the trace has ignored kinds: 1 CronJob",)
+    assert found.notes == ("the trace has kinds that play no part: 1 CronJob",)
     assert (found.events, found.end) == ((), 60 * SECOND)
 
 

@@ -64,7 +64,7 @@ def test_a_trace_has_these_pods(trace, seconds, names):
     assert not any(item.spec.node_name for item in found.pods)
     assert [item.name for item in found.nodes] == ["n"]
     assert found.now.timestamp() == START + (60 if seconds is None else seconds)
-    assert found.notes[-1:] == ("the trace has ignored kinds: 1 CronJob",)
+    assert found.notes[-1:] == ("the trace has kinds that play no part: 1 CronJob",)
 
 
 def test_a_pod_that_comes_again_under_its_name_is_not_over(tmp_path):
