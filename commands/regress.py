@@ -84,7 +84,9 @@ Examples:
 @printing("wide", "json", "yaml")
 @effort_options
 @scheduler_options
-@click.option("--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false.")
+@click.option(
+    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
+)
 @detected_version_option
 def init(
     suite: str,
