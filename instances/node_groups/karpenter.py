@@ -47,10 +47,13 @@ def _type(section: Section) -> Iterator[Offer]:
         **({"kubernetes.io/os": systems[0]} if systems else {}),
     }
     for offering in offerings:
-        price = offering.given("Price", in_millionths, in_millionths(0))
-        given = offering.flag("Available")
-        where = {}
-        for requirement in offering.sections("Requirements"):
+        price = offering.given(
+            "Price", in_millionths, offering.given("price", in_millionths, in_millionths(0))
+        )
+        given = offering.flag("Available", default=offering.flag("available", default=True))
+        short = {CAPACITY_TYPE: offering.text("capacityType", ""), ZONE: offering.text("zone", "")}
+        where = {key: value for key, value in short.items() if value}
+        for requirement in (*offering.sections("Requirements"), *offering.sections("requirements")):
             key, values = requirement.text("key"), requirement.texts("values")
             if requirement.text("operator", "In") != "In" or len(values) != 1:
                 raise requirement.fault("values", "must be one value that the offering is in (operator In)")
@@ -65,6 +68,6 @@ def _type(section: Section) -> Iterator[Offer]:
                 "apiVersion": "v1",
                 "kind": "Node",
                 "metadata": {"name": full, "labels": {**labels, **where}},
-                "status": {"allocatable": dict(resources)},
+                "status": {"allocatable": {"pods": "110", **resources}},
             }
             yield Offer(name=full, group=group, zone=zone, objects=(node,), price=price)

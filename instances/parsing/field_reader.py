@@ -120,9 +120,9 @@ class Section:
         found: int = self.given(field, parse, usual)
         return found
 
-    def flag(self, field: str) -> bool:
-        """Return true or false; false where the field is absent."""
-        return self._typed(field, bool, "true or false", False)
+    def flag(self, field: str, *, default: bool = False) -> bool:
+        """Return true or false; `default` where the field is absent."""
+        return self._typed(field, bool, "true or false", default)
 
     def mapping(self, field: str) -> Mapping[str, Any]:
         """Return a map as it is; empty where the field is absent."""

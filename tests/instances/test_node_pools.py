@@ -109,3 +109,13 @@ def test_what_if_and_suggest_say_that_they_ignore_pools():
         kubestow.suggest(cluster, alternatives=1, workers=1),
     ):
         assert any("limits of NodePools" in note for note in result.notes)
+
+
+def test_a_catalogue_with_short_offerings_and_no_pod_limit(tmp_path):
+    offerings = [
+        {"capacityType": "spot", "zone": zone, "price": price} for zone, price in (("a", 1), ("b", 3))
+    ]
+    types = [{"name": "s", "resources": {"cpu": "2"}, "offerings": offerings}]
+    selector = {"topology.kubernetes.io/zone": "b", "karpenter.sh/capacity-type": "spot"}
+    purchase = provision(tmp_path, pods("web", 2, nodeSelector=selector), types).answer.purchase
+    assert (purchase.scheduled, float(purchase.price)) == (2, 3)
