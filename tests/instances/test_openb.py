@@ -223,7 +223,7 @@ def test_options_that_are_wrong_are_refused(text, complaint):
     "arguments, words",
     [
         (["solve", "--format", "openb", str(NODES)], "takes two files, NODES.csv and PODS.csv, not 1"),
-        (["solve", "--format-options", "nodes=1"], "goes with --format openb only"),
+        (["solve", "--format-options", "nodes=1"], "requires --format openb"),
         (["compare", "a.yaml", "b.yaml"], "compare takes one INSTANCE"),
         (["solve", "--format", "openb", str(NODES), "no-such.csv"], "no-such.csv: no such file or folder"),
     ],
