@@ -11,6 +11,7 @@ from kubestow.models.kubernetes.config import (
     PluginArgs,
     PodTopologySpreadArgs,
 )
+from kubestow.models.kubernetes.custom import CustomResource
 from kubestow.models.kubernetes.kinds import KINDS, find_kind
 from kubestow.models.kubernetes.label_selectors import LabelSelector, LabelSelectorRequirement, NodeSelector
 from kubestow.models.kubernetes.meta import KubeObject, ObjectMeta
@@ -413,11 +414,11 @@ def test_every_kind_is_listed_under_its_own_name():
     assert all(model.model_fields["kind"].default == kind for kind, model in KINDS.items())
     assert len(set(KINDS.values())) == len(KINDS)
     subclasses = {kind for kind in KubeObject.__subclasses__() if ".models." in kind.__module__}
-    assert subclasses <= set(KINDS.values())
+    assert subclasses - {CustomResource} <= set(KINDS.values())
 
 
 @pytest.mark.parametrize(
-    "kind, version, known",
+    "kind, version, built_in",
     [
         ("Pod", "v1", True),
         ("Service", "serving.knative.dev/v1", False),
@@ -428,8 +429,8 @@ def test_every_kind_is_listed_under_its_own_name():
         ("ConfigMap", "v1", False),
     ],
 )
-def test_kinds_are_told_apart_by_their_api_group(kind, version, known):
-    assert (find_kind(kind, version) is not None) is known
+def test_kinds_are_told_apart_by_their_api_group(kind, version, built_in):
+    assert (find_kind(kind, version) in KINDS.values()) is built_in
 
 
 def test_what_was_written_is_what_was_read():
