@@ -16,7 +16,7 @@ def whole(name: str, value: object, least: int) -> None:
     KubestowError
     """
     if isinstance(value, bool) or not isinstance(value, Integral) or value < least:
-        raise KubestowError(f"{name}: must be a whole number, {least} or more, not {value!r}")
+        raise KubestowError(f"{name}: must be an integer, {least} or more, not {value!r}")
 
 
 def text(name: str, value: object) -> None:

@@ -106,7 +106,7 @@ def what_if(
         if isinstance(item, ChangeSet):
             return item
         if not isinstance(item, dict | str | Path):
-            raise KubestowError(f"{item!r} is no scenario: a map of changes, or a file of them, is one")
+            raise KubestowError(f"{item!r} is not a scenario; pass a map of changes or a file")
         return read_changes("changes", item) if isinstance(item, dict) else load_changes(item)
 
     def begin(name: str) -> None:
@@ -159,7 +159,7 @@ def drain(
         listed("nodes", nodes)
         nodes = tuple(nodes)
         if not nodes:
-            raise KubestowError("nodes: must name one at least; None stands for all of them")
+            raise KubestowError("nodes: must name at least one node, or be None for all")
         for each in nodes:
             text("nodes", each)
     if rolling is not None:

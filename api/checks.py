@@ -31,7 +31,9 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     titles = Counter(map(title, objects))
     for name, times in titles.items():
         if times > 1:
-            raise InputError("", name, "", f"stands {times} times in the cluster; names of a kind are unique")
+            raise InputError(
+                "", name, "", f"appears {times} times in the cluster; names of a kind are unique"
+            )
     for item in objects:
         check_new(item, "")
         if item.kind != "Pod":

@@ -348,7 +348,7 @@ def fit(
             PodFactory(snapshot).mutated(stored(pod.build(), PriorityClasses(snapshot.priority_classes)))
         )
     else:
-        raise KubestowError(f"{pod!r} is no pod: a builder, the name of a pod, or a Path is one")
+        raise KubestowError(f"{pod!r} is not a pod; pass a builder, a pod name or a Path")
     wanted = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
     found = fit_copies(snapshot, copied, wanted, options, progress, **hooks(progress))
     return Fitted(noted(found, (*cluster.notes, *copied.notes)))

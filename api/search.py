@@ -29,7 +29,7 @@ class Search(TypedDict, total=False):
     limits: EvictionLimits
 
 
-_NUMBER: Final = ((Integral,), "a whole number")
+_NUMBER: Final = ((Integral,), "an integer")
 _TEXT: Final = ((str,), "text")
 TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "time_limit": ((Real,), "a number of seconds"),
@@ -39,7 +39,7 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "prefer": _TEXT,
     "engine": _TEXT,
     "dask": ((str, type(None)), "an address or None"),
-    "tiers": ((Integral, type(None)), "a whole number or None"),
+    "tiers": ((Integral, type(None)), "an integer or None"),
     "limits": ((EvictionLimits,), "EvictionLimits"),
 }
 """Field of `SolveOptions` to the types that it takes, and what they are called."""

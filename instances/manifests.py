@@ -122,7 +122,7 @@ def parse_snapshot(
             objects.add(name, raw, f"items[{number}]")
         if empty and more is None:
             problem = "holds no manifest" if objects.skipped else "is empty"
-            words = f"{problem}; what is needed are Kubernetes objects, such as `kubectl get -o json` prints"
+            words = f"{problem}; expected Kubernetes objects, such as `kubectl get -o json` prints"
             raise InputError(name, "", "", words)
         return _assemble(objects, name, now, expand, feature_gates)
 

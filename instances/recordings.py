@@ -39,7 +39,7 @@ def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[
     """
     for file, content in read_files(paths):
         if not content.strip():
-            raise InputError(file, "", "", "is empty; what is needed is a case a line")
+            raise InputError(file, "", "", "is empty; expected one case per line")
         for number, line in enumerate(content.splitlines(), start=1):
             if line.strip():
                 place = f"line {number}"
@@ -77,7 +77,7 @@ def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
     for file, content in read_files([path]):
         documents = [document for document in read_documents(file, content) if document is not None]
         if not documents:
-            raise InputError(file, "", "", "is empty; what is needed is a list of scripts, or one alone")
+            raise InputError(file, "", "", "is empty; expected a list of scripts, or one alone")
         for document in documents:
             for index, raw in enumerate(document if isinstance(document, list) else [document]):
                 timelines.append(_timeline(raw, _Reader(file, f"script {index + 1}")))

@@ -63,7 +63,7 @@ def _price(value: Any) -> _Price:
     if value == NEVER:
         return _Price(None)
     if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= _HIGHEST:
-        raise ValueError(f"must be a whole number from 1 to {_HIGHEST}, or {NEVER}, not {value!r}")
+        raise ValueError(f"must be an integer from 1 to {_HIGHEST}, or {NEVER}, not {value!r}")
     return _Price(value)
 
 

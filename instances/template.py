@@ -76,7 +76,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
             name, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
         )
     if len(groups) > 1:
-        raise InputError(name, "", "", f"has {len(groups)} PodGroups; what is needed is one, the gang")
+        raise InputError(name, "", "", f"has {len(groups)} PodGroups; expected one, the gang")
     classes = PriorityClasses(snapshot.priority_classes)
     [pod] = pods
     admitted = [admit(group, classes, name) for group in groups]
@@ -140,7 +140,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
             return gang
         return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
     if not found:
-        raise KubestowError(f"--pod: '{name}' is no file, and no pod of {snapshot.name}")
+        raise KubestowError(f"--pod: '{name}' is neither a file nor a pod of {snapshot.name}")
     if len(found) > 1:
         raise KubestowError(f"--pod: '{name}' is one of {', '.join(pod.key for pod in found)}")
     if gang := gang_template(snapshot, found[0]):
@@ -191,6 +191,6 @@ def _template(name: str, pod: Pod, groups: Iterable[PodGroup], snapshot: Snapsho
         raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
     gang = group.spec.scheduling_policy.gang
     if gang is None or gang.min_count is None:
-        words = "is no gang: a copy needs minCount, which is how many pods it has"
+        words = "is not a gang: a copy needs minCount, which is how many pods it has"
         raise InputError(name, f"PodGroup {group.key}", "spec.schedulingPolicy", words)
     return Template(pod, group)

@@ -93,7 +93,7 @@ class _Parser:
     def _exact(self, key: str, operator: NodeOperator) -> Requirement:
         value = "" if self._peek() in (",", _END) else self._value()
         if operator in ("Gt", "Lt") and int64(value) is None:
-            raise ValueError(f"{key} is compared with a whole number, not {value!r}")
+            raise ValueError(f"{key} is compared with an integer, not {value!r}")
         return requirement(key, operator, (value,))
 
     def _value(self) -> str:

@@ -41,7 +41,7 @@ def _how(plan: ConsolidationPlan) -> str:
     bought = count(sum(item.count for item in plan.bought), "node")
     batches = "1 batch" if plan.batches == 1 else f"{plan.batches} batches"
     moves = count(len(plan.moves), "move") + (f" in {batches}" if plan.moves else "")
-    return f"{bought} bought, then {moves}, then {count(len(plan.returned), 'node')} returned"
+    return f"{bought} bought, then {moves}, then {count(len(plan.returned), 'node')} removed"
 
 
 def _bought(plan: ConsolidationPlan) -> list[RenderableType]:

@@ -83,7 +83,9 @@ def _verdict(document: Mapping[str, Any]) -> str:
             return f"cannot {'start' if group else 'run'} by any plan"
         case _:
             if document.get("beside"):
-                return "has no place beside what runs; whether others that wait could help is open"
+                return (
+                    "does not fit with the running pods; whether other pending pods could help is undecided"
+                )
             return "waits; time ran out before it was proven why"
 
 
@@ -201,12 +203,12 @@ def _headline(document: Mapping[str, Any]) -> str:
     if proof["kind"] == "countingByDomain":
         nearest = min(proof["domains"], key=lambda row: (row["short"], row["domain"]))
         where = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
-        limit = f" of {nearest['limitedBy']}" if nearest["limitedBy"] else ""
+        limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
         if nearest["running"] >= nearest["needed"]:
-            return f"The group runs in {where}, which has no room{limit} for one more."
+            return f"The group runs in {where}, which has no capacity{limit} for one more."
         more = f" beside the {nearest['running']} that run there" if nearest["running"] else ""
         return (
-            f"{nearest['needed']} pods must start together; the nearest, {where}, has room{limit} for "
+            f"{nearest['needed']} pods must start together; the nearest, {where}, has capacity{limit} for "
             f"{nearest['room']}{more}: {nearest['short']} short."
         )
     return f"{_sentence(core)}."

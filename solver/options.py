@@ -82,7 +82,7 @@ class SolveOptions:
         if self.engine not in ENGINES:
             raise KubestowError(f"--engine: '{self.engine}' is not one of {', '.join(ENGINES)}")
         if self.dask is not None and self.engine != "dask":
-            raise KubestowError("--dask goes with --engine dask only")
+            raise KubestowError("--dask requires --engine dask")
 
 
 @dataclass(frozen=True)

@@ -54,7 +54,7 @@ class StudyFolder:
         self.path = Path(path)
         self.manifest = _manifest(self.path)
         if self.manifest is None:
-            raise InputError(str(path), "", "", f"is no folder of a study: there is no {MANIFEST}")
+            raise InputError(str(path), "", "", f"is not a study folder: there is no {MANIFEST}")
         self.form = cast("Format", self.manifest["rows"])
 
     @property
@@ -111,7 +111,7 @@ class StudyFolder:
         except OSError as error:
             raise InputError(str(part), "", "", f"cannot be read: {error.strerror}") from None
         except ValueError as error:
-            raise InputError(str(part), "", "", f"is no part of a study: {error}") from None
+            raise InputError(str(part), "", "", f"is not a valid study file: {error}") from None
         return found
 
     def of_plan(self) -> list[StudyRow]:

@@ -45,7 +45,7 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     shuffles: list[dict[str, str]] = [{}]
     if "seeds" in source.model_fields_set:
         if "shuffle" in given:
-            raise KubestowError("must say seeds or shuffle, not both")
+            raise KubestowError("must specify seeds or shuffle, not both")
         shuffles = [{"shuffle": str(seed)} for seed in source.seeds]
     digest = digest_of(read_openb(nodes, pods))
     for shuffle in shuffles:

@@ -275,7 +275,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             skew, most = here + rule.self_match - minimum, rule.max_skew
             if skew > most:
                 value = rule.domains.values[domain]
-                fewest = f"{minimum} where fewest are"
+                fewest = f"{minimum} in the smallest domain"
                 facts = {"topologyKey": key, "domain": value, "matching": here, "minimum": minimum}
                 facts |= {"skew": skew, "maxSkew": most}
                 if rule.below_min_domains:

@@ -628,7 +628,7 @@ instances:
   source: "KEP-6012, User Stories, Disaggregated serving under LeaderWorkerSet"
   greedy: >-
     places the frontends, which come first and want no rack, where most is free: in both large racks.
-    No rack of four places is left for decoding, and nobody starts.
+    No rack of four places is left for decoding, and no pod starts.
   optimal: >-
     keeps one large rack for decoding and shares the other between the frontends and a prefill group.
   kubeVersion: "1.37"
@@ -685,13 +685,13 @@ instances:
 - name: tree-child-that-cannot-be-ready
   title: A child that lacks a child
   story: >-
-    Of three children two must stand. The first one is a group of groups that wants two of its own and
+    Two of three children must be scheduled. The first one is a group of groups that wants two of its own and
     has one; the others are complete.
   source: "KEP-6012, Inadmissible child groups"
   greedy: >-
     passes over the first child and starts the others, although there is room for its pods.
   optimal: >-
-    the same: a group that lacks groups gains nobody.
+    the same: a group with too few children schedules no pods.
   kubeVersion: "1.37"
   needs: [PodGroup, CompositePodGroup]
   expect:
@@ -704,7 +704,7 @@ instances:
     pod each, of three and of two; without evictions there is room for three cpu of six.
   source: "KEP-6012, Preemption triggering rules; KEP-5710"
   greedy: >-
-    empties the cluster in thought, spreads the tree over both nodes, and finds that neither batch pod
+    simulates evicting every victim, spreads the tree over both nodes, and finds that neither batch pod
     fits beside it there.
   optimal: >-
     evicts the larger batch pod and fills both nodes to the last cpu.
@@ -723,7 +723,7 @@ instances:
   greedy: >-
     places none of them.
   optimal: >-
-    the same: `kubestow explain --why` proves for each of them which rules keep it, none of them needless.
+    the same: `kubestow explain --why` proves for each of them a minimal set of blocking rules.
   needs: [PodGroup, DRA, PersistentVolumeClaim]
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
@@ -732,8 +732,8 @@ instances:
   title: A shop that runs well, until a zone is gone
   story: >-
     Three zones of one node each, and on each node an agent, a web server and a batch pod. A report is
-    waiting that must run in zone b, beside its data. What happens when zone a is gone is told by
-    `kubestow what-if what-if-web --zone-down a`: the web server that is made again may run in zone b
+    waiting that must run in zone b, beside its data. Test the loss of zone a with
+    `kubestow what-if what-if-web --zone-down a`: the recreated web server may run in zone b
     or in zone c, and only one of the two leaves room for the report.
   source: "written for kubestow; docs/what-if.md walks through it"
   greedy: >-
@@ -748,12 +748,12 @@ instances:
   title: A gang that two moves let in
   story: >-
     Four nodes of four cpu, each with a pod that takes a quarter or half of it. A training job of two pods
-    needs two whole nodes; nobody is less important, so nobody is evicted for it. The databases ask to be left
+    needs two whole nodes; no pod has a lower priority, so it cannot preempt. The databases ask to be left
     alone; two web servers, of which one may be away at a time, have room beside them: `kubestow rebalance rebalance-gang --goal
     admit` moves them, one after the other, and the job starts.
   source: "written for kubestow; docs/rebalance.md walks through it"
   greedy: >-
-    leaves the job waiting: it moves nobody.
+    leaves the job waiting: it never moves pods.
   optimal: >-
     the same, as far as a round without moves goes.
   needs: [PodGroup]
@@ -777,12 +777,12 @@ instances:
 - name: rebalance-half-used
   title: Three half-used nodes of which one is enough
   story: >-
-    Three nodes, each less than half used; on the third one is a pod that nothing makes again. Emptying one
+    Three nodes, each less than half used; on the third one is a pod without a controller. Emptying one
     node at a time puts the first pod into the second node, which then has to stay. `kubestow rebalance
     rebalance-half-used --goal free-nodes` moves both pods to the third node and empties two.
   source: "written for kubestow; docs/rebalance.md walks through it"
   greedy: >-
-    has nothing to do: nobody waits.
+    has nothing to do: no pod is pending.
   optimal: >-
     the same.
   needs: []
@@ -811,7 +811,7 @@ instances:
     Each of three nodes has 4 cpu and two web servers that ask for 1500m each, so 1 cpu is free on each. All
     together that is as much as the pods of a node ask for, but no web server fits anywhere else, and only
     one of them may be away. `kubestow drain drain-no-room --all-nodes --rolling 1` proves that no order
-    exists: no node can be the first. With one more node, or a budget that lets two be away, it goes.
+    exists: no node can be the first. With one more node, or a budget that lets two be away, the drain succeeds.
   source: "written for kubestow, after aws/eks-anywhere#5189; docs/drain.md walks through it"
   greedy: >-
     has nothing to place: all pods run.
@@ -826,8 +826,8 @@ instances:
   story: >-
     A gateway of one replica has a budget of `minAvailable: 1`. It allows no disruption, now or ever, so the
     old nodes cannot be drained, although there is room for everything on the new one.
-    `kubestow drain drain-budget -l pool=old` names the budget and what opens it: one replica more, or
-    another number.
+    `kubestow drain drain-budget -l pool=old` names the budget and the remedy: one replica more, or
+    a lower minAvailable.
   source: "written for kubestow, after keikoproj/upgrade-manager#122; docs/drain.md walks through it"
   greedy: >-
     has nothing to place: all pods run.
@@ -845,9 +845,9 @@ instances:
     enough; without it two things have to change at once, or a node is bought.
   source: "written for kubestow; docs/suggest.md walks through it"
   greedy: >-
-    leaves the second web server out.
+    leaves the second web server pending.
   optimal: >-
-    the same: `kubestow suggest suggest-cordon web-1` tells what would have to change.
+    the same: `kubestow suggest suggest-cordon web-1` lists the fixes.
   needs: []
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
@@ -855,16 +855,16 @@ instances:
 - name: provision-consolidate
   title: Dear nodes, each a third used
   story: >-
-    Two large nodes and a medium one, with little on each, and a web server that waits. Which nodes to buy and
-    which to return is told by
+    Two large nodes and a medium one, with little on each, and a web server that waits. Choose the nodes to buy and
+    remove with
     `kubestow provision provision-consolidate --node-groups three-sizes --consolidate --group-label pool`:
-    one node at a time, the large ones are too dear to replace well, and together they give way to a medium
-    and a small one. A database that nothing makes again keeps the medium node.
+    one node at a time, the large ones are too expensive to replace well, and together they give way to a medium
+    and a small one. A database without a controller keeps the medium node.
   source: "written for kubestow; docs/consolidate.md walks through it"
   greedy: >-
     places the web server.
   optimal: >-
-    the same: nothing is bought or returned by `kubestow solve`.
+    the same: nothing is bought or removed by `kubestow solve`.
   needs: []
   expect:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
@@ -872,8 +872,8 @@ instances:
 - name: provision-third-zone
   title: A shop before the sale, with a zone too few
   story: >-
-    Two zones of one node each, and no room to speak of. Six web servers are waiting that must be spread over
-    three zones, and two search pods that keep apart in zone a. Which nodes to buy is told by
+    Two zones of one node each, and almost no free capacity. Six web servers are waiting that must be spread over
+    three zones, and two search pods that keep apart in zone a. Choose new nodes with
     `kubestow provision provision-third-zone --node-groups three-sizes`: the third zone has to be bought, and one
     search pod beside a web server fills a node of four cpu, where an order by the largest pod first fills
     small nodes with web servers and buys others for the search.

@@ -24,7 +24,7 @@ _MOST_OBJECTS: Final = 500_000
 
 _NODES: Final = Knob(name="nodes", default=6, unit="nodes", least=1, most=_MANY, about="How many nodes.")
 _PODS: Final = Knob(
-    name="pods_per_node", default=3, unit="pods", least=1, most=1000, about="Waiting pods for each node."
+    name="pods_per_node", default=3, unit="pods", least=1, most=1000, about="Pending pods per node."
 )
 _APPS: Final = Knob(
     name="apps",
@@ -32,10 +32,10 @@ _APPS: Final = Knob(
     unit="apps",
     least=1,
     most=_MANY,
-    about="Deployments that the waiting pods belong to, of sizes by weights uniform from 0.5 to 2.",
+    about="Number of pending Deployments; relative sizes are uniform from 0.5 to 2.",
 )
 _ZONES: Final = Knob(
-    name="zones", default=3, unit="zones", least=1, most=1000, about="Zones, which the nodes take turns in."
+    name="zones", default=3, unit="zones", least=1, most=1000, about="Zones; nodes are assigned round-robin."
 )
 _UTILISATION: Final = Knob(
     name="utilisation",
@@ -43,7 +43,7 @@ _UTILISATION: Final = Knob(
     unit="share",
     least=0.01,
     most=10,
-    about="Cpu that all waiting pods ask for, over what is free.",
+    about="Ratio of pending CPU requests to free CPU.",
 )
 _HETEROGENEITY: Final = Knob(
     name="heterogeneity",
@@ -57,7 +57,7 @@ _PRIORITIES: Final = Knob(
     unit="levels",
     least=1,
     most=100,
-    about="Priorities of waiting pods, uniform over 100, 200, ...; running pods have 0.",
+    about="Priorities of pending pods, uniform over 100, 200, ...; running pods have 0.",
 )
 _IN_USE: Final = Knob(
     name="in_use", default=0.3, unit="share", about="Share of each node's cpu that running pods fill up to."
@@ -100,18 +100,18 @@ FAMILIES: Final[Mapping[str, Family]] = {
     for family in (
         Family(
             name="packing",
-            title="Pods that just fill identical nodes, or just do not; the published packing family",
+            title="Tight bin packing on identical nodes; the published packing family",
             make=_packing,
             knobs=(
                 _NODES,
                 replace(_PODS, about="Pods for each node, in ReplicaSets of 1 to 4, uniform; 100m to 1 cpu."),
                 replace(_PRIORITIES, about="Priority levels 0, 1, ..., uniform over the ReplicaSets."),
-                replace(_UTILISATION, about="Sum of all requests over what all nodes have, cpu and memory."),
+                replace(_UTILISATION, about="Ratio of total requests to total capacity, for CPU and memory."),
             ),
         ),
         Family(
             name="deployments",
-            title="Deployments that wait in a cluster that is partly in use, spread over zones or hosts",
+            title="Pending Deployments in a partly used cluster, spread over zones or hosts",
             make=_deployments,
             knobs=(_NODES, _ZONES, _PODS, _APPS, _UTILISATION, replace(_IN_USE, default=0.5, most=0.95)),
         ),
@@ -121,13 +121,13 @@ FAMILIES: Final[Mapping[str, Family]] = {
             make=_rollout,
             knobs=(
                 _NODES,
-                replace(_PODS, about="Waiting pods for each node, the same number of each app."),
+                replace(_PODS, about="Pending pods per node, the same number of each app."),
                 replace(_APPS, about="Deployments; cpu uniform from 100m to 2, memory 256 MiB to 4 GiB."),
             ),
         ),
         Family(
             name="contested",
-            title="A full cluster under budgets, and pods of a higher priority that need its room",
+            title="A full cluster with PDBs, and higher-priority pods that must preempt",
             make=_contested,
             knobs=(
                 _NODES,
@@ -140,22 +140,22 @@ FAMILIES: Final[Mapping[str, Family]] = {
                     unit="pods",
                     least=10,
                     most=_MANY,
-                    about="Waiting pods of ten Deployments, half of these spread over three zones.",
+                    about="Pending pods of ten Deployments, half of these spread over three zones.",
                 ),
             ),
         ),
         Family(
             name="one-app",
-            title="One app spread over three zones of an empty cluster; nothing is drawn, whatever the seed",
+            title="One app spread over three zones of an empty cluster; the seed has no effect",
             make=_one_app,
             knobs=(
                 _NODES,
-                Knob(name="pods", default=18, unit="pods", least=1, most=_MANY, about="How many wait."),
+                Knob(name="pods", default=18, unit="pods", least=1, most=_MANY, about="Pending pods."),
             ),
         ),
         Family(
             name="racks",
-            title="Racks with devices and gangs that want them, each gang whole and in one rack",
+            title="Gangs that request devices and must each fit in one rack",
             make=racks,
             knobs=(
                 Knob(name="racks", default=3, unit="racks", least=1, most=1000, about="How many racks."),
@@ -169,7 +169,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
                     unit="gangs",
                     least=0,
                     most=10_000,
-                    about="Gangs that wait, from a sixteenth of a rack's devices to all of them.",
+                    about="Pending gangs, sized from a sixteenth of a rack's devices to all of them.",
                 ),
                 _share(
                     "in_use", 0.5, "Nodes on which running pods hold devices; normal by rack, deviation 0.3."
@@ -182,7 +182,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
             make=tree,
             knobs=(
                 replace(
-                    _NODES, default=12, least=8, about="Most nodes; how many there are is uniform from 8."
+                    _NODES, default=12, least=8, about="Maximum node count; the count is uniform from 8."
                 ),
             ),
         ),
@@ -194,7 +194,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
         ),
         Family(
             name="host-ports",
-            title="Pods that want ports of the host",
+            title="Pods that request host ports",
             make=constrained.host_ports,
             knobs=(
                 *_SIZES,
@@ -234,12 +234,12 @@ FAMILIES: Final[Mapping[str, Family]] = {
             knobs=(
                 *_SIZES,
                 _DENSITY,
-                _share("anti", 0.5, "Probability that an app with the constraint keeps away from itself."),
+                _share("anti", 0.5, "Probability that an app with the constraint is anti-affine to itself."),
             ),
         ),
         Family(
             name="volumes",
-            title="Zonal volumes, bound or made on demand, and limits of nodes",
+            title="Zonal volumes, bound or dynamically provisioned, with attachment limits",
             make=constrained.volumes,
             knobs=(
                 *_SIZES,
@@ -251,7 +251,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
                     unit="volumes",
                     least=1,
                     most=1000,
-                    about="What a node attaches at most.",
+                    about="Attachment limit per node.",
                 ),
             ),
         ),
@@ -273,7 +273,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
         ),
         Family(
             name="budgets",
-            title="Budgets, and guards if asked for, on what runs in a full cluster",
+            title="A full cluster with PDBs and optional guards",
             make=constrained.budgets,
             knobs=(
                 *_SIZES[:4],
@@ -281,9 +281,9 @@ FAMILIES: Final[Mapping[str, Family]] = {
                 _HETEROGENEITY,
                 replace(_PRIORITIES, default=3),
                 replace(_IN_USE, default=0.9),
-                _share("budgeted", 0.7, "Probability that an app that runs has a budget."),
+                _share("budgeted", 0.7, "Probability that a running app has a PDB."),
                 _share("allowed", 0.3, "Share of its pods that a budget allows to be disrupted."),
-                _share("guarded", 0.0, "Probability that an app that runs has a guard, a proposed field."),
+                _share("guarded", 0.0, "Probability that a running app has a guard, a proposed field."),
             ),
         ),
         Family(

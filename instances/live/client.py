@@ -125,7 +125,7 @@ def _answer(path: str, response: HTTPResponse, body: bytes) -> Answer:
     except orjson.JSONDecodeError:
         document = None
     if not isinstance(document, dict):
-        raise KubestowError(f"what answers {path} is no API server: it sent no JSON object")
+        raise KubestowError(f"the response to {path} is not a JSON object; check the API server address")
     return Answer(document, _time(response.headers.get("Date", "")))
 
 

@@ -37,7 +37,7 @@ def _asked() -> Iterator[Asked]:
 ASKED: Final = tuple(_asked())
 """The kinds that are asked for: all that are read and that an API server can have, no Secret among them."""
 
-_NEEDED: Final = "the role system:discovery, which every user has by default, lets a user see what is served"
+_NEEDED: Final = "the role system:discovery, which every user has by default, allows API discovery"
 
 
 class Served(NamedTuple):
@@ -78,7 +78,7 @@ def discover(client: Client) -> list[Served]:
         if error.status == 401:
             words = "the cluster does not accept kubectl's credentials"
             raise KubestowError(f"{words}: {error}") from None
-        raise KubestowError(f"the cluster does not say what it serves: {error}; {_NEEDED}") from None
+        raise KubestowError(f"API discovery failed: {error}; {_NEEDED}") from None
     return [found[item] for item in ASKED if item in found]
 
 

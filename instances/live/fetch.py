@@ -70,7 +70,7 @@ class Fetch:
         served = discover(self._client)
         there = {item.asked.kind for item in served}
         if not there.issuperset(_ESSENTIAL):
-            raise KubestowError("what answers is no cluster: it serves no lists of nodes or no lists of pods")
+            raise KubestowError("the server does not list both nodes and pods; check the kubeconfig context")
         models = {item.asked.model for item in served}
         self.unserved.extend(
             item.kind

@@ -122,7 +122,7 @@ class _Group:
         self._devices = section.list_of("devices")
         zones = section.texts("zones")
         if zones and zone:
-            raise section.fault("zones", "goes with a template without a zone")
+            raise section.fault("zones", "requires a template without a zone")
         if len({*zones}) < len(zones):
             raise section.fault("zones", "names a zone twice")
         stock = self._stock(zones)
@@ -188,5 +188,5 @@ class _Group:
 
 def _whole(value: Any) -> int:
     if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 2**31:
-        raise ValueError(f"must be a whole number from 0 on, not {value!r}")
+        raise ValueError(f"must be a non-negative integer, not {value!r}")
     return value

@@ -56,7 +56,7 @@ def the_document(file: str, content: bytes, what: str) -> Any:
     """
     documents = [item for item in read_documents(file, content) if item is not None]
     if not documents:
-        raise InputError(file, "", "", f"is empty; what is needed is {what}")
+        raise InputError(file, "", "", f"is empty; expected {what}")
     if len(documents) > 1:
         raise InputError(file, "", "", f"must hold one document, {what}, not {len(documents)}")
     return documents[0]

@@ -91,7 +91,7 @@ class Section:
 
         def parse(value: Any) -> int:
             if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 2**31:
-                raise ValueError(f"must be a whole number from 0 on, not {value!r}")
+                raise ValueError(f"must be a non-negative integer, not {value!r}")
             return value
 
         found: int = self.given(field, parse, usual)
@@ -133,7 +133,7 @@ class Section:
         found = self.mapping(field)
         for name, value in found.items():
             if not isinstance(name, str) or not isinstance(value, str):
-                raise self.fault(f"{field}.{name}", f"must be a text, not {value!r}")
+                raise self.fault(f"{field}.{name}", f"must be a string, not {value!r}")
         return dict(found)
 
     def list_of(self, field: str) -> list[Any]:
@@ -145,7 +145,7 @@ class Section:
         found = self.list_of(field)
         for index, value in enumerate(found):
             if not isinstance(value, str):
-                raise self.fault(f"{field}[{index}]", f"must be a text, not {value!r}")
+                raise self.fault(f"{field}[{index}]", f"must be a string, not {value!r}")
         return found
 
     def section(self, field: str, *, required: bool = False) -> "Section":

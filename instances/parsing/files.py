@@ -93,7 +93,7 @@ def read_file(path: str | Path, what: str) -> tuple[str, bytes]:
     """
     files = list(read_files([path]))
     if len(files) > 1:
-        raise InputError(str(path), "", "", f"is a folder of {len(files)} files; what is needed is {what}")
+        raise InputError(str(path), "", "", f"is a folder of {len(files)} files; expected {what}")
     return files[0]
 
 

@@ -124,7 +124,7 @@ def _read(file: str, place: str, whole: str | None, start: int, content: bytes) 
         repeated = repeated_key(text)
         if repeated is not None:
             key, where = repeated
-            words = f"key {key!r} stands twice in its map"
+            words = f"key {key!r} appears twice in its map"
             raise _fault(file, place, text if whole is None else whole, start + where, words)
     return value
 
@@ -142,7 +142,7 @@ def _reason(error: orjson.JSONDecodeError) -> str:
     signed = text[position - 1 : position] == "-"  # the parser stands behind a sign that it has read
     word = _WORD.match(text, position - signed)
     if word:
-        return f"{word[0]} is no number there; write null or a finite number"
+        return f"{word[0]} is not a JSON number; write null or a finite number"
     number = _NUMBER.match(text, position)
     if number and len(number[0]) > _SHOWN:
         return f"the number {number[0][:_SHOWN]}… has {len(number[0])} digits and is out of range"

@@ -188,7 +188,7 @@ class Objects:
         if not version or not before or version == before:
             earlier = " ".join(part for part in known[:2] if part)
             raise InputError(
-                file, title(item), "", f"stands at {place} and, with other content, in {earlier}"
+                file, title(item), "", f"conflicting definitions at {place} and in {earlier}; remove one"
             )
         self._changed.add(key)
         return version > before
@@ -240,7 +240,7 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
         document = {"apiVersion": "v1", "kind": "List", "items": untyped}
     if not isinstance(document, dict):
         raise InputError(
-            file, place, "", "is no Kubernetes object (a map with apiVersion, kind and metadata)"
+            file, place, "", "is not a Kubernetes object (a map with apiVersion, kind and metadata)"
         )
     if "instance" in document and "kind" not in document:
         raise InputError(

@@ -63,13 +63,13 @@ class PackedStream:
     def end(self) -> None:
         """Refuse whatever stands behind the value that was read last."""
         if self._unpacker.read_bytes(1):
-            raise InputError(self._name, "", "", "is no trace of SimKube: something stands behind its end")
+            raise InputError(self._name, "", "", "is not a SimKube trace: it has trailing data")
 
     def _read(self, read: Callable[[], Any]) -> Any:
         try:
             return read()
         except self._early:
-            raise InputError(self._name, "", "", "is no trace of SimKube: it ends too early") from None
+            raise InputError(self._name, "", "", "is not a SimKube trace: it ends too early") from None
         except self._wrong:
-            words = "is no trace of SimKube: it is not MessagePack as SimKube writes it"
+            words = "is not a SimKube trace: it is not MessagePack as SimKube writes it"
             raise InputError(self._name, "", "", words) from None

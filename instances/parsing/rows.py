@@ -29,7 +29,7 @@ class Row:
         """Return a cell that is a whole number from 0."""
         value = self.text(column).removesuffix(".0")  # pandas writes 8.0
         if not value.isascii() or not value.isdigit() or len(value) > _DIGITS:
-            self.refuse(column, f"must be a whole number, not {value[:40]!r}")
+            self.refuse(column, f"must be an integer, not {value[:40]!r}")
         return int(value)
 
     def refuse(self, column: str, message: str) -> NoReturn:

@@ -48,7 +48,7 @@ _LEAST_EXPONENT: Final = 6
 _SHOWN: Final = 40
 _TAG: Final = "tag:yaml.org,2002:"
 _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
-    "int": ("a whole number", (int,)),
+    "int": ("an integer", (int,)),
     "float": ("a number", (int, float)),
     "bool": ("true or false", (bool,)),
     "null": ("null", (type(None),)),
@@ -74,7 +74,7 @@ def tagged(tag: str, text: str) -> Any:
         try:
             return base64.b64decode("".join(text.split()), validate=True).decode()
         except (binascii.Error, UnicodeError, ValueError):
-            raise ValueError("is no text in base64, as !!binary says") from None
+            raise ValueError("is not base64 text, which !!binary requires") from None
     if kind not in _TYPES:
         return text
     what, types = _TYPES[kind]
@@ -110,7 +110,7 @@ def _meaning(text: str) -> Any:
     if not isinstance(value, float):
         return value
     if not isfinite(value):
-        raise ValueError(f"{text} is no number that JSON has; in quotation marks it is text")
+        raise ValueError(f"{text} is not a JSON number; quote it to make it a string")
     return int(value) if value.is_integer() and abs(value) < _EXACT_FLOAT else value
 
 

@@ -121,7 +121,7 @@ class _Document:
             problem = f"the alias *{event.anchor} names no anchor before it"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
         if value is _OPEN:
-            raise yaml.MarkedYAMLError(problem="an alias to what holds it", problem_mark=event.start_mark)
+            raise yaml.MarkedYAMLError(problem="a recursive alias", problem_mark=event.start_mark)
         self._repeated += self._sizes[event.anchor]
         if not _is_moderate(self._repeated, self._read + self._repeated):
             problem = f"aliases repeat too much: {self._repeated} values, where {self._read} are written"
@@ -149,7 +149,7 @@ class _Document:
                 continue
             name = self._key(event)
             if name in own:
-                raise _Fault(problem=f"key {name!r} stands twice in its map", problem_mark=event.start_mark)
+                raise _Fault(problem=f"key {name!r} appears twice in its map", problem_mark=event.start_mark)
             own[name] = self._value(self._event())
 
     def _key(self, event: Any) -> str:

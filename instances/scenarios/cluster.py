@@ -86,7 +86,7 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
         return ClusterSource((locate(instance),), whole=True)
     for index, item in enumerate(objects):
         if not isinstance(item, dict):
-            raise section.fault(f"objects[{index}]", "is no Kubernetes object (a map)")
+            raise section.fault(f"objects[{index}]", "is not a Kubernetes object (a map)")
     return ClusterSource(tuple(str(folder / path) for path in files), (*objects, *nodes))
 
 

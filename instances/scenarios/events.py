@@ -39,7 +39,7 @@ def read_event(section: Section, groups: set[str]) -> TimedEvent:
     found = [name for name in _ACTIONS if section.has(name)]
     if len(found) != 1:
         known = ", ".join(_ACTIONS)
-        raise section.fault("", f"must say one thing that happens, of {known}; it says {len(found)}")
+        raise section.fault("", f"must specify exactly one event of {known}; found {len(found)}")
     action = _ACTIONS[found[0]](section, groups)
     section.close()
     return TimedEvent(at, action)

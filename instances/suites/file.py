@@ -56,7 +56,10 @@ def load_suite(argument: str) -> Suite:
     path, known = files_of(argument)
     if not path.exists():
         raise InputError(
-            argument, "", "", f"is no suite: there is no {path}; `kubestow regress init {argument}` makes one"
+            argument,
+            "",
+            "",
+            f"is not a suite: there is no {path}; `kubestow regress init {argument}` makes one",
         )
     file, content = read_file(path, "one suite")
     return read_suite(file, str(known), the_document(file, content, "a suite"))
@@ -165,7 +168,7 @@ def _seconds(value: Any) -> float:
 
 def _workers(value: Any) -> int:
     if isinstance(value, bool) or not isinstance(value, int) or not 0 < value <= 10_000:
-        raise ValueError(f"must be a whole number from 1 to 10000, not {value!r}")
+        raise ValueError(f"must be an integer from 1 to 10000, not {value!r}")
     return value
 
 
@@ -181,5 +184,5 @@ def _require_names(top: Section, instances: Sequence[SuiteInstance]) -> None:
     seen: set[str] = set()
     for instance in instances:
         if instance.name in seen:
-            raise top.fault("instances", f"two have the name {instance.name!r}; `name` tells them apart")
+            raise top.fault("instances", f"two have the name {instance.name!r}; set a unique `name`")
         seen.add(instance.name)

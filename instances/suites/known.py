@@ -73,7 +73,7 @@ def _tier(section: Section) -> KnownTier:
 
 def _integer(value: Any) -> int:
     if isinstance(value, bool) or not isinstance(value, int):
-        raise ValueError(f"must be a whole number, not {value!r}")
+        raise ValueError(f"must be an integer, not {value!r}")
     return value
 
 

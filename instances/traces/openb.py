@@ -175,11 +175,11 @@ class _Pod:
     def read(cls, row: Row) -> "_Pod":
         gpus, milli = row.count("num_gpu"), row.count("gpu_milli")
         if gpus == 0 and milli:
-            row.refuse("gpu_milli", f"must be 0 where num_gpu is 0, not {milli}")
+            row.refuse("gpu_milli", f"must be 0 if num_gpu is 0, not {milli}")
         if gpus == 1 and not 1 <= milli <= WHOLE_GPU:
             row.refuse("gpu_milli", f"must be from 1 to {WHOLE_GPU}, a share of one GPU, not {milli}")
         if gpus > 1 and milli != WHOLE_GPU:
-            row.refuse("gpu_milli", f"must be {WHOLE_GPU} where num_gpu is more than 1, not {milli}")
+            row.refuse("gpu_milli", f"must be {WHOLE_GPU} if num_gpu is more than 1, not {milli}")
         qos = row.text("qos")
         if qos and qos not in PRIORITY_OF_QOS:
             row.refuse("qos", f"must be one of {', '.join(PRIORITY_OF_QOS)}, not {qos!r}")

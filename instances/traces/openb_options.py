@@ -81,5 +81,5 @@ _CHOICES: Final[Mapping[str, Mapping[str, Any]]] = {
 
 def _count(name: str, value: str, least: int) -> int:
     if not value.isascii() or not value.isdigit() or len(value) > 9 or int(value) < least:
-        raise KubestowError(f"{name}={value[:40]}: the value must be a whole number from {least}")
+        raise KubestowError(f"{name}={value[:40]}: the value must be an integer from {least}")
     return int(value)

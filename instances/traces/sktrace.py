@@ -141,7 +141,7 @@ class TraceReader:
             named = raw if isinstance(raw, dict) else {}
             kind, version = named.get("kind"), named.get("apiVersion")
             if not isinstance(kind, str) or not isinstance(version, str):
-                words = "is no Kubernetes object (a map with apiVersion, kind and metadata)"
+                words = "is not a Kubernetes object (a map with apiVersion, kind and metadata)"
                 raise InputError(self._name, "", f"{place}.{field}[{number}]", words)
             model = find_kind(kind, version)
             if model is None or not issubclass(model, KubeObject):

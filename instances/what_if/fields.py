@@ -47,7 +47,9 @@ def path_of(text: str) -> list[str | int]:
         path += [int(index) for index in re.findall(r"\d+", match[2])]
         at = match.end()
     if at < len(text) or not path or text.endswith("."):
-        raise KubestowError(f"{text!r} is no field (such as spec.priority or spec.tolerations[0].key)")
+        raise KubestowError(
+            f"{text!r} is not a field path (such as spec.priority or spec.tolerations[0].key)"
+        )
     return path
 
 

@@ -74,7 +74,7 @@ def _objects(section: Section, field: str) -> list[dict[str, Any]]:
     found = section.list_of(field)
     for index, item in enumerate(found):
         if not isinstance(item, dict):
-            raise section.fault(f"{field}[{index}]", "is no Kubernetes object (a map)")
+            raise section.fault(f"{field}[{index}]", "is not a Kubernetes object (a map)")
     return found
 
 
@@ -82,7 +82,7 @@ def _change(section: Section) -> Change:
     found = [name for name in _ACTIONS if section.has(name)]
     if len(found) != 1:
         known = ", ".join(_ACTIONS)
-        raise section.fault("", f"must say one change, of {known}; it says {len(found)}")
+        raise section.fault("", f"must specify exactly one change of {known}; found {len(found)}")
     change = _ACTIONS[found[0]](section)
     section.close()
     return change

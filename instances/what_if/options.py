@@ -64,7 +64,7 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
     groups = tuple(item for path in given["node-groups"] for item in load_templates(path))
     if not changes:
         if groups:
-            raise KubestowError("--node-groups goes with --add-nodes GROUP=3")
+            raise KubestowError("--node-groups requires --add-nodes GROUP=3")
         return None
     return ChangeSet(name=name, node_groups=groups, changes=tuple(changes))
 
@@ -73,7 +73,7 @@ def _bare(option: str, text: str) -> str:
     """Return the name of a node, also where it is spelled `node/NAME`."""
     name = text.removeprefix("node/")
     if not name:
-        raise KubestowError(f"{option}: what is needed is the name of a node")
+        raise KubestowError(f"{option}: expected the name of a node")
     return name
 
 
@@ -87,7 +87,7 @@ def _counted(option: str, text: str, example: str) -> tuple[str, int]:
 def _zone(option: str, text: str) -> tuple[str, str]:
     key, equals, value = text.rpartition("=")
     if not value or (equals and not key):
-        raise KubestowError(f"{option}: {text!r} is no zone (ZONE, or LABEL=VALUE for another label)")
+        raise KubestowError(f"{option}: {text!r} is not a zone (ZONE, or LABEL=VALUE for another label)")
     return value, key or ZONE
 
 
@@ -114,5 +114,5 @@ def _value(text: str) -> Any:
     try:
         [value] = read_documents("value", text.encode())
     except (ValueError, KubestowError):
-        raise KubestowError(f"--set: {text!r} is no value of YAML; in quotes it is a text") from None
+        raise KubestowError(f"--set: {text!r} is not valid YAML; quote it to make it a string") from None
     return plain(value)

@@ -80,7 +80,7 @@ class Knob:
         return float(value) if isinstance(self.default, float) else value
 
     def _refusal(self, value: object) -> KubestowError:
-        number = "a whole number" if isinstance(self.default, int) else "a number"
+        number = "an integer" if isinstance(self.default, int) else "a number"
         right = "one of" if self.choices else f"{number} from"
         return KubestowError(f"{self.name}={str(value)[:40]}: the value must be {right} {self.values}")
 
@@ -116,4 +116,4 @@ class Family:
             if knob.name == name:
                 return knob
         known = ", ".join(knob.name for knob in self.knobs)
-        raise KubestowError(f"{self.name} has no knob '{name}'; it has {known}")
+        raise KubestowError(f"{self.name} has no parameter '{name}'; it has {known}")

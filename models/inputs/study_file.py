@@ -68,7 +68,7 @@ def _gates(value: Any) -> Any:
 
 def _scalar(value: Any) -> Any:
     if not isinstance(value, bool | int | float | str):
-        raise ValueError(f"must be a number, a text, true or false, not {value!r}")
+        raise ValueError(f"must be a number, a string, true or false, not {value!r}")
     return value
 
 
@@ -173,7 +173,9 @@ class Source(StudyPart):
     def _one_origin(self) -> Self:
         said = [name for name in _ORIGINS if getattr(self, name) is not None]
         if len(said) != 1:
-            raise ValueError(f"must say one of {', '.join(_ORIGINS)}; it says {' and '.join(said) or 'none'}")
+            raise ValueError(
+                f"must specify one of {', '.join(_ORIGINS)}; found {' and '.join(said) or 'none'}"
+            )
         fields = type(self).model_fields
         for name in self.model_fields_set:
             word = fields[name].alias or name
@@ -181,9 +183,9 @@ class Source(StudyPart):
             if said[0] not in origins:
                 raise ValueError(f"{word} goes with {' and '.join(origins)} only")
         if self.trace is not None and self.cluster is None:
-            raise ValueError("a trace has no nodes of its own: cluster says what its objects come to")
+            raise ValueError("a trace has no nodes of its own: set cluster to supply them")
         if self.at and self.every is not None:
-            raise ValueError("must say at or every, not both")
+            raise ValueError("must specify at or every, not both")
         return self
 
 

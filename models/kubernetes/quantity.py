@@ -59,13 +59,13 @@ def _parse_text(text: str) -> Fraction:
     if match is None or not (match["whole"] or match["part"]):
         raise ValueError(f"{text!r} is not a quantity (such as 500m, 1.5, 2Gi or 1e3)")
     if len(text) > _MAX_LENGTH:
-        raise ValueError(f"'{text[:40]}…' is no quantity: it has {len(text)} characters")
+        raise ValueError(f"'{text[:40]}…' is not a quantity: it has {len(text)} characters")
     part = match["part"] or ""
     number = Fraction(int((match["whole"] or "0") + part), 10 ** len(part))
     if match["exponent"] is not None:
         exponent = int(match["exponent"])
         if abs(exponent) > _MAX_EXPONENT:
-            raise ValueError(f"{text!r} is no quantity: its exponent is out of range")
+            raise ValueError(f"{text!r} is not a quantity: its exponent is out of range")
         number *= Fraction(10) ** exponent
     else:
         number *= _SUFFIXES[match["suffix"] or ""]

@@ -21,7 +21,7 @@ def toleration_faults(tolerations: Sequence[Toleration], path: str) -> Faults:
         if item.operator == "Exists" and item.value:
             yield Fault(f"{where}.value", "must be empty with operator Exists")
         if item.toleration_seconds is not None and item.effect != "NoExecute":
-            yield Fault(f"{where}.effect", "must be NoExecute where tolerationSeconds is set")
+            yield Fault(f"{where}.effect", "must be NoExecute if tolerationSeconds is set")
 
 
 def spread_faults(constraints: Sequence[TopologySpreadConstraint], path: str) -> Faults:

@@ -12,7 +12,7 @@ def budget_faults(budget: PodDisruptionBudget) -> Faults:
     """Find faults of a budget."""
     spec = budget.spec
     if spec.min_available is not None and spec.max_unavailable is not None:
-        yield Fault("spec.maxUnavailable", "cannot be set beside minAvailable; a budget has one of the two")
+        yield Fault("spec.maxUnavailable", "cannot be set together with minAvailable; remove one")
     for name, value in (("minAvailable", spec.min_available), ("maxUnavailable", spec.max_unavailable)):
         yield from number_or_share(value, f"spec.{name}", most=100)
     yield from label_selector_faults(spec.selector, "spec.selector")

@@ -20,7 +20,7 @@ def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
     yield from not_negative(amounts, path)
     for name, quantity in amounts.items():
         if quantity.denominator != 1 and (name == "pods" or extended_resource(name)):
-            yield Fault(below(path, name), f"must be a whole number, not {format_quantity(quantity)}")
+            yield Fault(below(path, name), f"must be an integer, not {format_quantity(quantity)}")
 
 
 def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
@@ -31,7 +31,7 @@ def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
         if "/" not in name or not (extended_resource(name) or "kubernetes.io/" in name):
             yield Fault(
                 below(path, name),
-                "is no resource of a container; use cpu, memory, ephemeral-storage, hugepages-<size> "
+                "is not a container resource; use cpu, memory, ephemeral-storage, hugepages-<size> "
                 "or <domain>/<name>",
             )
 
@@ -77,7 +77,7 @@ def pod_resource_faults(resources: ResourceRequirements | None, path: str) -> Fa
             if not pod_level_resource(name):
                 yield Fault(
                     below(f"{path}.{part}", name),
-                    "is no resource of a pod as a whole; use cpu, memory or hugepages-<size>",
+                    "is not a pod-level resource; use cpu, memory or hugepages-<size>",
                 )
         yield from amount_faults(amounts, f"{path}.{part}")
     yield from _limit_faults(resources, path)

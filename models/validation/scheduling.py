@@ -165,7 +165,7 @@ def pod_group_faults(item: PodGroup) -> Faults:
     if item.spec.parent_composite_pod_group_name and not (
         item.spec.workload_ref or item.spec.translated_from
     ):
-        yield Fault("spec.workloadRef", "required beside parentCompositePodGroupName")
+        yield Fault("spec.workloadRef", "required with parentCompositePodGroupName")
     yield from _reference_faults(item.spec)
     yield from _group_faults(item.spec, "spec")
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _WANTED = "a plan, as `kubestow solve -o json` prints it"
 _OF_THE_CLUSTER = ("Node", "PersistentVolume")
-_DUMP = "only the input of a plan that `kubectl get -o json` or the like wrote has what is needed"
+_DUMP = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 
 
 def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
@@ -58,9 +58,7 @@ def read_answer(path: str) -> tuple[str, dict[str, Any]]:
 def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
     """Return the plan of a document; see `read_plan`."""
     if "before" in document and "after" in document:
-        raise InputError(
-            file, "", "", "is a comparison of two releases, and none of its plans is to be carried out"
-        )
+        raise InputError(file, "", "", "is a comparison of two releases, and its plans cannot be applied")
     if "hindsight" in document:
         raise InputError(file, "", "", "treats running pods as pending; plan moves with `kubestow rebalance`")
     field = ""
@@ -90,9 +88,7 @@ def refuse(file: str, plan: Plan) -> None:
         Naming the plan as `file`, and what is wrong with it.
     """
     if not plan.stats.verified:
-        raise InputError(
-            file, "", "stats.verified", "is false: only a plan that was replayed may be carried out"
-        )
+        raise InputError(file, "", "stats.verified", "is false: only a plan that was replayed can be applied")
     if not plan.stats.admissible:
         wrong = "the plan wastes an eviction, evicts what it binds, or evicts a part of a group"
         raise InputError(file, "", "stats.admissible", f"is false: {wrong}")

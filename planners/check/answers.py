@@ -74,7 +74,7 @@ def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
     told = {name for name in _UNREAD if name in document}
     told |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
     if told:
-        yield Finding(f"fields beside the evidence: {', '.join(sorted(told))}", None, "not looked at")
+        yield Finding(f"fields other than the evidence: {', '.join(sorted(told))}", None, "not looked at")
 
 
 def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
@@ -125,9 +125,9 @@ def _core(
         yield _replayed(claim, lifted(asked, gone), row["without"], open_=open_)
     if document.get("domains") is not None and not document.get("beside"):
         same = domain_counts(subject, core) == document["domains"]
-        yield Finding("the room of each domain", same, "counted once more")
+        yield Finding("the capacity of each domain", same, "counted once more")
     if document["answer"] == "open":
-        yield Finding("while all of them stand no plan places it", None, "the answer leaves it open")
+        yield Finding("no plan places it while all of them apply", None, "the answer leaves it open")
         return
     others = [reason for reason in known.values() if reason not in core]
     yield from _impossible(snapshot, lifted(asked, others), subject, core, document)
@@ -149,7 +149,7 @@ def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> It
     cluster = build_cluster(asked)
     forced = _outcome(cluster, document["evidence"])
     fault = fault_of_place(cluster, forced, document)
-    yield Finding("where it is placed, and who leaves for it", not fault, fault or "read off the steps")
+    yield Finding("its placement and victims", not fault, fault or "read off the steps")
     if document["answer"] != "atACost":
         return
     if "bestEvidence" not in document:
@@ -213,10 +213,10 @@ def _fault_of_summary(cluster: Cluster, outcome: Outcome, evidence: Mapping[str,
     pods = cluster.pods
     placed = {pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
     if evidence.get("placed", placed) != placed:
-        return "placed is not where the steps bind the pods"
+        return "placed does not match the bindings in the steps"
     evicted = sorted(pods[v].key for v in outcome.victims if not pods[v].terminating)
     if evidence.get("evicted", evicted) != evicted:
-        return "evicted is not who leaves in the steps"
+        return "evicted does not match the evictions in the steps"
     return ""
 
 
@@ -228,7 +228,7 @@ def _impossible(
     document: Mapping[str, Any],
 ) -> Iterator[Finding]:
     """Check that no plan places the pods while the core stands, in one of the ways that there are."""
-    claim = "while all of them stand no plan places it"
+    claim = "no plan places it while all of them apply"
     proof = document["proof"]
     if proof["kind"] == "counting":
         [key] = document["pods"]

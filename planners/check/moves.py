@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 _EVERY_STEP: Final = "every step passes every filter and keeps every budget"
-_EMPTY: Final = "every node is closed and then empty"
+_EMPTY: Final = "every node is cordoned and then empty"
 _NEVER: Final = "never-move"
 
 
@@ -55,7 +55,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return [Finding(_EVERY_STEP, False, str(error))]
     return [
         Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
-        Finding("fields beside the steps: prices, tiers, moves, heuristic", None, "not looked at"),
+        Finding("fields other than the steps: prices, tiers, moves, heuristic", None, "not looked at"),
     ]
 
 
@@ -83,7 +83,7 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
     beside = "obstacles, onceOpen, inNameOrder, stats"
     if told.verdict != "possible":
         yield Finding(f"the drain is {told.verdict}", None, "no steps show it: the word of `kubestow drain`")
-        yield Finding(f"fields beside the steps: {beside}", None, "not looked at")
+        yield Finding(f"fields other than the steps: {beside}", None, "not looked at")
         return
     if fault := _not_emptied(snapshot, told.nodes, told.steps, (each.pod for each in told.staying)):
         yield Finding(_EMPTY, False, fault)
@@ -111,7 +111,7 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
     counted = (len(moves), sum(move.waits for move in moves))
     yield Finding("moves and waits", counted == (told.moves, told.waits), "counted in the steps")
     yield _nobody_moves((each.pod for each in told.staying), (move.pod for move in moves))
-    yield Finding(f"fields beside the steps: {beside}", None, "not looked at")
+    yield Finding(f"fields other than the steps: {beside}", None, "not looked at")
 
 
 def _letting(reasons: Collection[str]) -> MoveOptions:
@@ -128,7 +128,7 @@ def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
     findings = [*_rebalancing(snapshot, told, told.optimal, "the optimum")]
     findings += _rebalancing(snapshot, told, told.heuristic, told.rule)
     beside = "tiers (but for the moves), freed, front, movable, stats"
-    return [*findings, Finding(f"fields beside the steps: {beside}", None, "not looked at")]
+    return [*findings, Finding(f"fields other than the steps: {beside}", None, "not looked at")]
 
 
 def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
@@ -159,7 +159,7 @@ def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: s
 
 def _nobody_moves(staying: Iterable[str], moved: Iterable[str], name: str = "") -> Finding:
     """Compare who is said to stay with who moves."""
-    claim = "who is said to stay does not move"
+    claim = "pods listed as staying do not move"
     both = sorted({*staying} & {*moved})
     how = f"{both[0]} does both" if both else "compared with the steps"
     return Finding(f"{name}: {claim}" if name else claim, not both, how)

@@ -27,15 +27,15 @@ def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, An
     keys = [info.key for info in cluster.pods]
     placed = {keys[i]: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
     if document["placed"] != placed:
-        return "placed is not where the steps bind the pods"
+        return "placed does not match the bindings in the steps"
     if "victims" in document:
         initial = State.initial(cluster)
         served = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
         victims = sorted({keys[v] for i, gone in served.items() if i in cluster.asked for v in gone})
         if document["victims"] != victims:
-            return "victims is not who leaves for the pods"
+            return "victims does not match the evictions for the pods"
     elif document["answer"] == "placeable" and document["evicted"] != _evicted(cluster, outcome):
-        return "evicted is not who leaves in the steps"
+        return "evicted does not match the evictions in the steps"
     return ""
 
 

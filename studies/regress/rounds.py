@@ -150,7 +150,7 @@ def _judge_round(
         reason = f"its files are others: {known.input[:19]} was known, {round_.input[:19]} is there"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     if known.rules != round_.rules:
-        reason = f"its rules are others: {known.rules} was known, {round_.rules} is asked for"
+        reason = f"its rules differ: {known.rules} was recorded, {round_.rules} is requested"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     found = vectors(row)
     # An outcome of greedy's that is not admissible is no plan that a bound speaks of; it is the answer then.

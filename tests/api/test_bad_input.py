@@ -14,17 +14,17 @@ def odd(**spec):
 
 
 CLUSTERS = [
-    ("two nodes have one name", lambda: [ks.node("a"), ks.node("a")], "Node a: stands 2 times"),
-    ("two pods have one name", lambda: [ks.pod("x"), ks.pod("x")], "Pod default/x: stands 2 times"),
+    ("two nodes have one name", lambda: [ks.node("a"), ks.node("a")], "Node a: appears 2 times"),
+    ("two pods have one name", lambda: [ks.pod("x"), ks.pod("x")], "Pod default/x: appears 2 times"),
     (
         "a copy has the name of another pod",
         lambda: [ks.pod("x").times(2), ks.pod("x-1")],
-        "Pod default/x-1: stands 2 times",
+        "Pod default/x-1: appears 2 times",
     ),
     (
         "two budgets have one name",
         lambda: [ks.budget("b", allowed=1), ks.budget("b", allowed=2)],
-        "PodDisruptionBudget default/b: stands 2 times",
+        "PodDisruptionBudget default/b: appears 2 times",
     ),
     (
         "a node's cpu is no quantity",
@@ -39,12 +39,12 @@ CLUSTERS = [
     (
         "a priority is a word",
         lambda: ks.pod("x").priority("high"),
-        "Pod default/x: spec.priority: must be a whole number, not 'high'",
+        "Pod default/x: spec.priority: must be an integer, not 'high'",
     ),
     (
         "a budget allows a word",
         lambda: ks.budget("b", allowed="x"),
-        "PodDisruptionBudget default/b: status.disruptionsAllowed: must be a whole number",
+        "PodDisruptionBudget default/b: status.disruptionsAllowed: must be an integer",
     ),
     (
         "a budget is given a number where its labels stand",
@@ -81,9 +81,9 @@ CLUSTERS = [
     (
         "a pod is there zero times",
         lambda: ks.pod("x").times(0),
-        "times: must be a whole number, 1 or more, not 0",
+        "times: must be an integer, 1 or more, not 0",
     ),
-    ("a pod is there minus one times", lambda: ks.pod("x").times(-1), "times: must be a whole number"),
+    ("a pod is there minus one times", lambda: ks.pod("x").times(-1), "times: must be an integer"),
     ("an owner has no kind", lambda: ks.pod("x").owned("web"), "owner: must be KIND/NAME"),
     ("a number is no object", lambda: 1, "1 is not an object of a cluster"),
     ("a text is no object", lambda: "node", "'node' is not an object of a cluster"),
@@ -110,23 +110,23 @@ CALLS = [
         lambda: ks.cluster(configuration={"kind": "Pod"}),
         "configuration: kind: must be KubeSchedulerConfiguration, not 'Pod'",
     ),
-    ("a drain of no node", lambda: ks.drain("guard-service", []), "nodes: must name one at least"),
+    ("a drain of no node", lambda: ks.drain("guard-service", []), "nodes: must name at least one"),
     ("a configuration is a list", lambda: ks.cluster(configuration=[1]), "configuration: must be a map"),
     ("a release is a number", lambda: ks.cluster(kube_version=1.36), "kube_version: must be text"),
     (
         "a seed is negative",
         lambda: ks.generate("packing", -1),
-        "seed: must be a whole number, 0 or more, not -1",
+        "seed: must be an integer, 0 or more, not -1",
     ),
     (
         "a seed is broken",
         lambda: ks.generate("packing", 1.5),
-        "seed: must be a whole number, 0 or more, not 1.5",
+        "seed: must be an integer, 0 or more, not 1.5",
     ),
     ("a family is a number", lambda: ks.generate(3), "family: must be text (in quotes), not 3"),
-    ("a number is no pod to copy", lambda: ks.fit(ROUND, 3), "3 is no pod"),
+    ("a number is no pod to copy", lambda: ks.fit(ROUND, 3), "3 is not a pod"),
     ("a pod to copy is refused", lambda: ks.fit(ROUND, ks.pod("A_b")), "Pod default/A_b: metadata.name"),
-    ("a limit of copies is a word", lambda: ks.fit(ROUND, "p", most="x"), "most: must be a whole number"),
+    ("a limit of copies is a word", lambda: ks.fit(ROUND, "p", most="x"), "most: must be an integer"),
     (
         "a scheduler is not known",
         lambda: ks.simulate("stockout-falls-back", scheduler="z"),
@@ -141,13 +141,21 @@ CALLS = [
     ("a pod to explain is a number", lambda: ks.explain(ROUND, 3), "pod: must be text"),
     ("a pod that waits is a number", lambda: ks.why(ROUND, 3), "name: must be text"),
     ("a pod to help is a number", lambda: ks.suggest(ROUND, 3), "name: must be text"),
-    ("alternatives are a word", lambda: ks.suggest(ROUND, alternatives="x"), "alternatives: must be a whole"),
+    (
+        "alternatives are a word",
+        lambda: ks.suggest(ROUND, alternatives="x"),
+        "alternatives: must be an integer",
+    ),
     ("nodes to drain are one text", lambda: ks.drain(ROUND, "ab"), "nodes: must be a list, not 'ab'"),
     ("a node to drain is a number", lambda: ks.drain(ROUND, [3]), "nodes: must be text (in quotes), not 3"),
-    ("a drain rolls by a word", lambda: ks.drain(ROUND, ["a"], rolling="x"), "rolling: must be a whole"),
+    ("a drain rolls by a word", lambda: ks.drain(ROUND, ["a"], rolling="x"), "rolling: must be an integer"),
     ("a goal is not known", lambda: ks.rebalance(ROUND, "foo"), "goal: must be one of admit, free-nodes"),
-    ("moves are a word", lambda: ks.rebalance(ROUND, "admit", max_moves="x"), "max_moves: must be a whole"),
-    ("a scenario is a number", lambda: ks.what_if(ROUND, 3), "3 is no scenario"),
+    (
+        "moves are a word",
+        lambda: ks.rebalance(ROUND, "admit", max_moves="x"),
+        "max_moves: must be an integer",
+    ),
+    ("a scenario is a number", lambda: ks.what_if(ROUND, 3), "3 is not a scenario"),
     ("node groups are one text", lambda: ks.provision(ROUND, "three-sizes"), "node_groups: must be a list"),
     (
         "node groups to compare with are one text",
@@ -195,13 +203,13 @@ def test_an_option_that_is_none_is_told_with_those_that_are(ask):
 OPTIONS = [
     ("seconds are a word", {"time_limit": "x"}, "time_limit: must be a number of seconds, not 'x'"),
     ("seconds are negative", {"time_limit": -1}, "-1 is not a positive number of seconds"),
-    ("workers are a fraction", {"workers": 1.5}, "workers: must be a whole number, not 1.5"),
-    ("workers are true", {"workers": True}, "workers: must be a whole number, not True"),
-    ("a seed is a word", {"seed": "x"}, "seed: must be a whole number, not 'x'"),
+    ("workers are a fraction", {"workers": 1.5}, "workers: must be an integer, not 1.5"),
+    ("workers are true", {"workers": True}, "workers: must be an integer, not True"),
+    ("a seed is a word", {"seed": "x"}, "seed: must be an integer, not 'x'"),
     ("a preference is a number", {"prefer": 1}, "prefer: must be text, not 1"),
     ("an engine is None", {"engine": None}, "engine: must be text, not None"),
     ("a Dask scheduler is a number", {"dask": 1}, "dask: must be an address or None, not 1"),
-    ("tiers are a word", {"tiers": "all"}, "tiers: must be a whole number or None, not 'all'"),
+    ("tiers are a word", {"tiers": "all"}, "tiers: must be an integer or None, not 'all'"),
     ("limits are a number", {"limits": 1}, "limits: must be EvictionLimits, not 1"),
 ]
 

@@ -172,7 +172,7 @@ def test_an_input_without_content_is_one_line(command, content, tmp_path):
         result = CliRunner().invoke(main, [*command, name], input=text)
         assert result.exit_code == 2
         assert result.stdout == ""
-        assert result.stderr.startswith(f"kubestow: error: {name}: is empty; what is needed ")
+        assert result.stderr.startswith(f"kubestow: error: {name}: is empty; expected ")
         assert result.stderr.count("\n") == 1
 
 

@@ -109,13 +109,13 @@ def test_a_template_comes_from_standard_input(files):
     [
         pytest.param("@two", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
         pytest.param("@none", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
-        pytest.param("@loose", (), "is no gang: a copy needs minCount", id="a group without minCount"),
+        pytest.param("@loose", (), "is not a gang: a copy needs minCount", id="a group without minCount"),
         pytest.param(
             "@lost", (), "names PodGroup default/g, which is not there", id="a member without its group"
         ),
         pytest.param("@stranger", (), "its podGroupName would be g", id="a member of another group"),
         pytest.param("@no-such.yaml", (), "no such file or folder", id="no file"),
-        pytest.param("w", (), "--pod: 'w' is no file, and no pod of ", id="no pod of the instance"),
+        pytest.param("w", (), "--pod: 'w' is neither a file nor a pod of ", id="no pod of the instance"),
         pytest.param("@pod", ("--count", "0"), "0 is not in the range x>=1", id="no copies"),
         pytest.param(
             "@pod", ("--evict", "--no-evictions"), "cannot be combined", id="evictions, and none of them"

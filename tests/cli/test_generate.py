@@ -113,10 +113,10 @@ def test_a_folder_with_other_files_is_left_alone(tmp_path):
 
 REFUSED = {
     "an unknown family": (("sprea",), "there is no family 'sprea'"),
-    "an unknown knob": (("spread", "--set", "x=1"), "spread has no knob 'x'"),
+    "an unknown knob": (("spread", "--set", "x=1"), "spread has no parameter 'x'"),
     "a knob without a value": (("spread", "--set", "density"), "expected NAME=VALUE"),
     "a value out of range": (("spread", "--set", "density=2"), "density=2.0: the value must be a number"),
-    "a value of another type": (("spread", "--nodes", "many"), "nodes=many: the value must be a whole"),
+    "a value of another type": (("spread", "--nodes", "many"), "nodes=many: the value must be an integer"),
     "a seed below zero": (("spread", "--seed", "-1"), "-1 is not in the range"),
     "a count without a folder": (("spread", "--count", "2"), "--count takes a folder: -o DIR"),
     "knobs without a family": (("--nodes", "3"), "--nodes requires a FAMILY"),

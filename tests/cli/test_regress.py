@@ -249,7 +249,8 @@ def test_other_rules_make_another_round(suite):
     found = judged(suite, code=1)
     assert {item["state"] for item in found.values()} == {"changed"}
     assert (
-        "kube-scheduler 1.36 was known, kube-scheduler 1.34 is asked for" in found["../free.yaml"]["reason"]
+        "kube-scheduler 1.36 was recorded, kube-scheduler 1.34 is requested"
+        in found["../free.yaml"]["reason"]
     )
 
 
@@ -294,7 +295,7 @@ def test_an_interrupted_suite_writes_nothing(suite, monkeypatch):
 
 
 WRONG = [
-    (["check", "NOWHERE"], "is no suite: there is no"),
+    (["check", "NOWHERE"], "is not a suite: there is no"),
     (["check", "SUITE", "--only", "x"], "has no instance 'x'"),
     (["check", "SUITE", "--max-ratio", "2"], "--max-ratio requires --against"),
     (

@@ -170,7 +170,7 @@ def test_what_cannot_be_is_told_in_a_line(arguments, told, folder, monkeypatch):
 @pytest.mark.parametrize(
     "text, told",
     [
-        pytest.param("", "-: is empty; what is needed is a document that solve, compare", id="nothing"),
+        pytest.param("", "-: is empty; expected a document that solve, compare", id="nothing"),
         pytest.param("{", "-: line 2: is not YAML", id="neither JSON nor YAML"),
         pytest.param('{"a": 1}\n{"a": 2}\n', "-: must hold one document", id="two documents"),
     ],

@@ -101,7 +101,7 @@ def test_a_folder_of_scenarios_is_one_line(tmp_path):
         (tmp_path / name).write_text(SMALL)
     result = invoke(str(tmp_path))
     assert result.exit_code == 2
-    complaint = "is a folder of 2 files; what is needed is one scenario"
+    complaint = "is a folder of 2 files; expected one scenario"
     assert result.stderr == f"kubestow: error: {tmp_path}: {complaint}\n"
 
 

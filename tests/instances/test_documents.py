@@ -125,8 +125,12 @@ def test_json_is_known_by_its_first_character():
 DIGITS = "9" * 5000
 DEEP = "[" * 2000 + "]" * 2000
 BROKEN = [
-    ("not a number", '{"a": NaN}', "line 1, column 7: is not JSON: NaN is no number there"),
-    ("an infinite number", '{"a":\n -Infinity}', "line 2, column 3: is not JSON: -Infinity is no number"),
+    ("not a number", '{"a": NaN}', "line 1, column 7: is not JSON: NaN is not a JSON number"),
+    (
+        "an infinite number",
+        '{"a":\n -Infinity}',
+        "line 2, column 3: is not JSON: -Infinity is not a JSON number",
+    ),
     ("an exponent out of range", '{"a": 1e400}', "line 1, column 7: is not JSON: the number 1e400 is out"),
     (
         "thousands of digits",
@@ -139,16 +143,20 @@ BROKEN = [
     (
         "a key twice in a later document",
         '{"é": 1}\n{"b": 2,\n"b": 3}',
-        "line 3, column 1: key 'b' stands twice",
+        "line 3, column 1: key 'b' appears twice",
     ),
     ("half a character in a later document", '{}\n{"a": "\\ud800"}', "line 2, column 8: is not JSON: "),
     ("half a document", '{"a": [1,\n2', "line 2, column 2: is not JSON: it ends too early"),
     ("half a text", '{"a": "x', "line 1, column 9: is not JSON: it ends too early"),
     ("a comma too many", '{"a": [1,]}', "line 1, column 9: is not JSON: "),
     ("half a character", '{"a": "\\ud800"}', "line 1, column 8: is not JSON: "),
-    ("a key twice", '{"a": 1, "b": {"a": 2},\n "a": 3}', "line 2, column 2: key 'a' stands twice in its map"),
-    ("a key twice, deep", '[{"a": {"k": 1, "k": 1}}]', "line 1, column 17: key 'k' stands twice in its"),
-    ("a key twice, in two spellings", '{"k": 1, "\\u006b" : 1}', "line 1, column 10: key 'k' stands twice"),
+    (
+        "a key twice",
+        '{"a": 1, "b": {"a": 2},\n "a": 3}',
+        "line 2, column 2: key 'a' appears twice in its map",
+    ),
+    ("a key twice, deep", '[{"a": {"k": 1, "k": 1}}]', "line 1, column 17: key 'k' appears twice in its"),
+    ("a key twice, in two spellings", '{"k": 1, "\\u006b" : 1}', "line 1, column 10: key 'k' appears twice"),
 ]
 
 
@@ -191,7 +199,7 @@ def test_a_key_is_told_to_stand_twice_where_it_does(value):
     try:
         json.loads(text, object_pairs_hook=once)
     except KeyError:
-        with pytest.raises(InputError, match="stands twice in its map"):
+        with pytest.raises(InputError, match="appears twice in its map"):
             read_json("f", text.encode())
     else:
         assert read_json("f", text.encode()) == json.loads(text)

@@ -183,17 +183,17 @@ def test_a_guard_keeps_a_budget_from_lesser_pods():
 
 
 REFUSED = {
-    "a value below the range": ({"nodes": 0}, "nodes=0: the value must be a whole number from 1 to 100,000"),
+    "a value below the range": ({"nodes": 0}, "nodes=0: the value must be an integer from 1 to 100,000"),
     "a share above one": ({"density": 1.5}, "density=1.5: the value must be a number from 0 to 1"),
     "no number": ({"density": float("nan")}, "density=nan: the value must be a number from 0 to 1"),
-    "a fraction of a whole number": ({"nodes": 2.5}, "nodes=2.5: the value must be a whole number"),
-    "a truth value": ({"nodes": True}, "nodes=True: the value must be a whole number"),
-    "a text": ({"nodes": "6"}, "nodes=6: the value must be a whole number"),
+    "a fraction of an integer": ({"nodes": 2.5}, "nodes=2.5: the value must be an integer"),
+    "a truth value": ({"nodes": True}, "nodes=True: the value must be an integer"),
+    "a text": ({"nodes": "6"}, "nodes=6: the value must be an integer"),
     "a choice that is none": (
         {"sharing": "half"},
         "sharing=half: the value must be one of whole, shared",
     ),
-    "an unknown knob": ({"colour": 1}, "devices has no knob 'colour'; it has nodes, zones"),
+    "an unknown knob": ({"colour": 1}, "devices has no parameter 'colour'; it has nodes, zones"),
 }
 
 

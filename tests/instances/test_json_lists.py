@@ -74,12 +74,12 @@ def test_a_list_in_slices_is_the_list(dump, layout, several):
     [
         pytest.param('{"metadata": {"items": [{"a": 1}]}, "items": []}', id="items of a part of it"),
         pytest.param(
-            '{"kind": "List", "items": [{"a": 1}, {"a": 2}], "kind": "List"}', id="a key of it stands twice"
+            '{"kind": "List", "items": [{"a": 1}, {"a": 2}], "kind": "List"}', id="a key of it appears twice"
         ),
         pytest.param('{"items": [{"a": 1}], "items": [{"a": 2}]}', id="items stand twice"),
-        pytest.param('{"items": [{"a": 1, "b": {"c": 1, "c": 2}}]}', id="a key of an item stands twice"),
+        pytest.param('{"items": [{"a": 1, "b": {"c": 1, "c": 2}}]}', id="a key of an item appears twice"),
         pytest.param(
-            '{"items": [{"a": 1, "\\u0061": 2}]}', id="a key stands twice, once in another spelling"
+            '{"items": [{"a": 1, "\\u0061": 2}]}', id="a key appears twice, once in another spelling"
         ),
         pytest.param(
             '{"items": [{"a": 1, "a" : "\\u003a"}]}', id="a colon that is an escape makes up for a lost key"
@@ -154,8 +154,8 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         ),
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"uid": "u7"', '"uid": "u7", "uid": "u8"'),
-            "key 'uid' stands twice in its map",
-            id="a key that stands twice is told",
+            "key 'uid' appears twice in its map",
+            id="a key that appears twice is told",
         ),
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"name": "p9"', '"name": 9'),
@@ -164,12 +164,12 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         ),
         pytest.param(
             json.dumps({**DUMP, "items": [*PODS, 3]}),
-            "f.json: document 1 items[40]: is no Kubernetes object",
+            "f.json: document 1 items[40]: is not a Kubernetes object",
             id="what is no object is told with its place",
         ),
         pytest.param(
             json.dumps({**DUMP, "items": [*PODS, {**PODS[0], "spec": PODS[0]["spec"] | {"nodeName": "n"}}]}),
-            "stands at document 1 items[40] and, with other content, in f.json document 1 items[0]",
+            "conflicting definitions at document 1 items[40] and in f.json document 1 items[0]; remove one",
             id="two objects of one name are told with their places",
         ),
     ],

@@ -93,7 +93,8 @@ def test_two_objects_of_one_name_are_refused_with_both_places():
     with pytest.raises(InputError) as caught:
         parse_snapshot(files(pod(), items), name="x")
     assert str(caught.value) == (
-        "b.yaml: Pod default/p: stands at document 1 items[1] and, with other content, in a.yaml document 1"
+        "b.yaml: Pod default/p: conflicting definitions at document 1 items[1] "
+        "and in a.yaml document 1; remove one"
     )
 
 
@@ -215,7 +216,9 @@ def test_a_second_configuration_is_refused():
     config = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
     assert snapshot_of([config]).configuration.parallelism == 16
     assert snapshot_of([]).configuration is None
-    with pytest.raises(InputError, match=r"^objects: KubeSchedulerConfiguration: stands at items"):
+    with pytest.raises(
+        InputError, match=r"^objects: KubeSchedulerConfiguration: conflicting definitions at items"
+    ):
         snapshot_of([config, config | {"parallelism": 8}])
 
 
@@ -330,7 +333,7 @@ def test_a_folder_without_manifests_is_named(tmp_path):
 def test_the_file_of_a_fault_in_a_folder_is_named(tmp_path):
     write(tmp_path / "good.yaml", pod("a"))
     write(tmp_path / "sub" / "bad.yaml", pod("b", priority="high"))
-    with pytest.raises(InputError, match=r"bad.yaml: Pod default/b: spec.priority: must be a whole number"):
+    with pytest.raises(InputError, match=r"bad.yaml: Pod default/b: spec.priority: must be an integer"):
         load_snapshot([tmp_path])
 
 
@@ -349,7 +352,7 @@ def test_deep_nesting_in_a_list_is_told_with_its_place():
 
 @pytest.mark.parametrize("text", ["", " \n", "# nothing\n", "---\n---\n", "null\n"], ids=repr)
 def test_an_input_without_a_document_is_refused(text):
-    with pytest.raises(InputError, match="is empty; what is needed are Kubernetes objects"):
+    with pytest.raises(InputError, match="is empty; expected Kubernetes objects"):
         read(text)
 
 

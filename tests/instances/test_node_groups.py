@@ -88,7 +88,7 @@ def test_bundled_groups_are_read_by_their_name(name):
         pytest.param({"price": -1}, "price: must be a number from 0 up, not -1", id="a price below nothing"),
         pytest.param({"price": "much"}, "price: must be a number, not 'much'", id="no number"),
         pytest.param({"min": 2, "max": 1}, "min: must be between 0 and max, not 2", id="least above most"),
-        pytest.param({"max": -1}, "max: must be a whole number from 0 on, not -1", id="most below nothing"),
+        pytest.param({"max": -1}, "max: must be a non-negative integer, not -1", id="most below nothing"),
         pytest.param({"zones": ["a", "a"]}, "zones: names a zone twice", id="a zone twice"),
         pytest.param(
             {"zones": ["a"], "stock": {"b": 1}}, "stock: 'b' is none of its zones", id="stock of another zone"
@@ -102,7 +102,7 @@ def test_bundled_groups_are_read_by_their_name(name):
         ),
         pytest.param(
             {"template": {"zone": "a", **TEMPLATE}, "zones": ["b"]},
-            "zones: goes with a template without a zone",
+            "zones: requires a template without a zone",
             id="zones and a zone",
         ),
     ],

@@ -126,14 +126,14 @@ def test_columns_that_some_lists_lack_may_be_absent(tmp_path):
 @pytest.mark.parametrize(
     "row, complaint",
     [
-        pytest.param("a,1000,x,0,0", "row 3: memory_mib: must be a whole number, not 'x'", id="a word"),
-        pytest.param("a,-1,1,0,0", "row 3: cpu_milli: must be a whole number, not '-1'", id="below zero"),
-        pytest.param("a,1,1,,0", "row 3: num_gpu: must be a whole number, not ''", id="an empty cell"),
+        pytest.param("a,1000,x,0,0", "row 3: memory_mib: must be an integer, not 'x'", id="a word"),
+        pytest.param("a,-1,1,0,0", "row 3: cpu_milli: must be an integer, not '-1'", id="below zero"),
+        pytest.param("a,1,1,,0", "row 3: num_gpu: must be an integer, not ''", id="an empty cell"),
         pytest.param(",1,1,0,0", "row 3: name: required", id="no name"),
         pytest.param("web,1,1,0,0", "row 3: name: 'web' is there already, in row 2", id="a name twice"),
         pytest.param("a,1,1,0", "row 3: has 4 cells where the heading has 5", id="a cell too few"),
         pytest.param(
-            "a,1,1,0,5", "row 3: gpu_milli: must be 0 where num_gpu is 0, not 5", id="a share of no GPU"
+            "a,1,1,0,5", "row 3: gpu_milli: must be 0 if num_gpu is 0, not 5", id="a share of no GPU"
         ),
         pytest.param(
             "a,1,1,1,1001",
@@ -142,7 +142,7 @@ def test_columns_that_some_lists_lack_may_be_absent(tmp_path):
         ),
         pytest.param(
             "a,1,1,2,500",
-            "row 3: gpu_milli: must be 1000 where num_gpu is more than 1, not 500",
+            "row 3: gpu_milli: must be 1000 if num_gpu is more than 1, not 500",
             id="halves of two GPUs",
         ),
         pytest.param('"a,1,1,0,5', "row 3: is not CSV: unexpected end of data", id="an open quotation"),
@@ -208,8 +208,8 @@ def test_options_are_read(text, expected):
     [
         ("gpu=summed", "unknown option 'gpu'"),
         ("gpus=none", "gpus=none: the value must be devices or summed"),
-        ("nodes=0", "nodes=0: the value must be a whole number from 1"),
-        ("pods", "pods=: the value must be a whole number from 1"),
+        ("nodes=0", "nodes=0: the value must be an integer from 1"),
+        ("pods", "pods=: the value must be an integer from 1"),
         ("qos=yes", "qos=yes: the value must be true or false"),
     ],
 )

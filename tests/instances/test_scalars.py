@@ -62,7 +62,7 @@ VALUES = [
     ("a time of day is text", "12:30:45", "12:30:45"),
     ("an address with a port is text", "10.0.0.1:80", "10.0.0.1:80"),
     ("a version is text", "1.2.3", "1.2.3"),
-    ("a whole number", "12", 12),
+    ("an integer", "12", 12),
     ("a signed number", "-3", -3),
     ("a number with a plus", "+3", 3),
     ("a number with underscores", "1_000", 1000),
@@ -124,7 +124,7 @@ def test_plain_values_mean_what_kubectl_takes_them_for(text, value):
 
 @pytest.mark.parametrize("text", [".inf", "-.Inf", "+.INF", ".nan"])
 def test_what_json_cannot_say_is_an_error(text):
-    with pytest.raises(ValueError, match="no number that JSON has"):
+    with pytest.raises(ValueError, match="not a JSON number"):
         plain(text)
 
 
@@ -144,7 +144,7 @@ def test_whatever_is_made_of_digits_is_a_finite_number_or_the_text_itself(text):
 TAGGED = [
     ("text", "str", "12", "12"),
     ("a number in quotation marks", "int", "12", 12),
-    ("a whole number as a float", "float", "12", 12),
+    ("an integer as a float", "float", "12", 12),
     ("a truth value", "bool", "on", True),
     ("nothing", "null", "", None),
     ("a time", "timestamp", "2026-03-01", "2026-03-01"),
@@ -174,7 +174,7 @@ def test_bytes_that_are_no_text_are_an_error(text):
 
 KEYS = [
     ("text is itself", "app", "app"),
-    ("a whole number in decimal", "0x10", "16"),
+    ("an integer in decimal", "0x10", "16"),
     ("a truth value in JSON's word", "on", "true"),
     ("the other truth value", "No", "false"),
     ("a float in its shortest form", "1.20", "1.2"),

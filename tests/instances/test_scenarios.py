@@ -57,11 +57,11 @@ CROWD = (
         pytest.param(GOOD.replace("1m", "0s"), "duration", "longer than 0s", id="no time at all"),
         pytest.param("kind: Pod\nduration: 1m", "kind", "must be Scenario", id="another kind"),
         pytest.param("kind: Scenario\nduration: 1m", "cluster", "required", id="no cluster"),
-        pytest.param(GOOD + "events: [{at: 1s}]", "events[0]", "one thing", id="an event of nothing"),
+        pytest.param(GOOD + "events: [{at: 1s}]", "events[0]", "exactly one event", id="an event of nothing"),
         pytest.param(
             GOOD + "events: [{at: 1s, cordon: n-0, drain: n-0}]",
             "events[0]",
-            "says 2",
+            "found 2",
             id="an event of two things",
         ),
         pytest.param(
@@ -129,7 +129,7 @@ CROWD = (
             "unknown gate",
             id="a gate",
         ),
-        pytest.param(GOOD + "seed: -1", "seed", "from 0 on", id="a negative seed"),
+        pytest.param(GOOD + "seed: -1", "seed", "non-negative", id="a negative seed"),
         pytest.param(
             GOOD + "events: [{at: 0s, arrivals: {for: 1m, rate: 0, pods: [{pod: {metadata: {name: p}, spec: "
             "{containers: [{name: m}]}}}]}}]",

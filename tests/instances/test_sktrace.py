@@ -117,7 +117,7 @@ REFUSED = {
     "a pod of nothing": (lambda path: written(path, event(0, EMPTY)), "Pod shop/a", "spec.containers"),
     "a crowd": (lambda path: written(path, event(0, CROWD)), "spec", "150000 is the most"),
     "a file that ends too early": (cut, "", "ends too early"),
-    "two traces in one file": (glued, "", "something stands behind its end"),
+    "two traces in one file": (glued, "", "it has trailing data"),
     "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),
     "a map as a key": (lambda path: path.write_bytes(NO_KEY), "", "is not MessagePack"),
     "no file": (lambda path: None, "", os.strerror(2)),

@@ -15,7 +15,7 @@ from kubestow.models.kubernetes.quantity import (
 )
 
 SPELLINGS = [
-    ("a whole number", "12", 12),
+    ("an integer", "12", 12),
     ("a sign in front", "+12", 12),
     ("a negative number", "-1.5", Fraction(-3, 2)),
     ("nothing before the point", ".5", Fraction(1, 2)),

@@ -89,7 +89,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
             "g",
             [
                 "test: group default/g cannot start by any plan (priority 0)",
-                "The group runs in rack=r1, which has no room of cpu for one more.",
+                "The group runs in rack=r1, which has no capacity (cpu) for one more.",
             ],
             id="a group that runs in a full rack",
         ),

@@ -251,7 +251,7 @@ def test_what_is_to_be_resumed_has_to_be_there(tmp_path):
 @pytest.mark.parametrize(
     "content, words",
     [
-        pytest.param(None, "is no folder of a study", id="nothing"),
+        pytest.param(None, "is not a study folder", id="nothing"),
         pytest.param(b"{", "is not JSON", id="no JSON"),
         pytest.param(orjson.dumps({"layout": 99}), "layout: must be 1", id="a later layout"),
     ],
@@ -266,6 +266,6 @@ def test_a_folder_without_a_study_is_told(tmp_path, content, words):
 def test_a_part_that_is_none_is_told(tmp_path):
     with opened(tmp_path):
         (tmp_path / "out/runs/x.csv").write_text("a,b\n1,2\n")
-        with pytest.raises(InputError, match=r"x\.csv: is no part of a study"):
+        with pytest.raises(InputError, match=r"x\.csv: is not a valid study file"):
             StudyFolder(tmp_path / "out").rows()
         (tmp_path / "out/runs/x.csv").unlink()

@@ -247,7 +247,7 @@ WRONG = [
     (
         "a list for a knob",
         "{instances: [{generate: spread, with: {nodes: [3]}}]}",
-        "instances[0].with.nodes: must be a number, a text, true or false, not [3]",
+        "instances[0].with.nodes: must be a number, a string, true or false, not [3]",
     ),
     (
         "a number for a cluster",
@@ -262,7 +262,7 @@ WRONG = [
         "schedulers[0]: must be optimal or greedy, not 'opt'",
     ),
     ("no time", "{instances: [rounds], timeLimit: 0}", "timeLimit: must be more than 0, not 0"),
-    ("a text for a number", "{instances: [rounds], threads: a}", "threads: must be a whole number, not 'a'"),
+    ("a text for a number", "{instances: [rounds], threads: a}", "threads: must be an integer, not 'a'"),
     ("no seeds", "{instances: [rounds], seeds: 0}", "study.yaml: seeds: must not be empty"),
     ("a text for seeds", "{instances: [rounds], seeds: x}", "study.yaml: seeds: must be a list, not 'x'"),
     ("a number for a name", "{instances: [rounds], name: 3}", "study.yaml: name: must be text (in quotes)"),
@@ -282,23 +282,23 @@ WRONG = [
     (
         "two origins",
         "{instances: [{path: a, generate: b}]}",
-        "instances[0]: must say one of path, generate, openb, trace; it says path and generate",
+        "instances[0]: must specify one of path, generate, openb, trace; found path and generate",
     ),
     ("an unknown generator", "{instances: [{generate: x}]}", "there is no family 'x'; there are packing, "),
     (
         "an argument too many",
         "{instances: [{generate: contested, with: {nodes: 1, podz: 1}}]}",
-        "contested has no knob 'podz'; it has nodes, pods_per_node, preemptors",
+        "contested has no parameter 'podz'; it has nodes, pods_per_node, preemptors",
     ),
     (
         "a part of a node",
         "{instances: [{generate: contested, with: {nodes: 1.5}}]}",
-        "nodes=1.5: the value must be a whole number from 1 to ",
+        "nodes=1.5: the value must be an integer from 1 to ",
     ),
     (
         "no node",
         "{instances: [{generate: contested, with: {nodes: 0}}]}",
-        "nodes=0: the value must be a whole number from 1 to ",
+        "nodes=0: the value must be an integer from 1 to ",
     ),
     (
         "seeds of a path",
@@ -310,7 +310,7 @@ WRONG = [
         "{instances: [rounds], seeds: [-1]}",
         "study.yaml: seeds[0]: -1 is out of range",
     ),
-    ("a trace without a cluster", "{instances: [{trace: a}]}", "cluster says what its objects come to"),
+    ("a trace without a cluster", "{instances: [{trace: a}]}", "set cluster to supply them"),
     (
         "a trace that is not there",
         "{instances: [{trace: a, cluster: node.yaml}]}",
@@ -341,12 +341,12 @@ WRONG = [
     (
         "a trace that is none",
         "{instances: [{trace: node.yaml, cluster: node.yaml}]}",
-        "node.yaml: is no trace of SimKube",
+        "node.yaml: is not a SimKube trace",
     ),
     (
         "times and a step",
         f"{{instances: [{{{TRACE}, at: 0s, every: 1s}}]}}",
-        "must say at or every, not both",
+        "must specify at or every, not both",
     ),
     (
         "a time beyond the trace",
@@ -380,7 +380,7 @@ WRONG = [
     (
         "openb shuffled twice",
         f"{{instances: [{{{OPENB}, seeds: 2, with: {{shuffle: 1}}}}]}}",
-        "instances[0]: must say seeds or shuffle, not both",
+        "instances[0]: must specify seeds or shuffle, not both",
     ),
     (
         "a table that is not there",
@@ -470,7 +470,7 @@ def test_a_table_of_openb_that_is_none_is_a_row_with_file_and_row(place):
     (place / "pods.csv").write_text("name,cpu_milli,memory_mib,num_gpu,gpu_milli\np,x,1,0,0\n")
     [run] = planned(place, f"{{instances: [{{{OPENB}}}], schedulers: [greedy]}}")
     [row] = solved(run)
-    assert row.error == f"{place / 'pods.csv'}: row 2: cpu_milli: must be a whole number, not 'x'"
+    assert row.error == f"{place / 'pods.csv'}: row 2: cpu_milli: must be an integer, not 'x'"
 
 
 def test_an_instance_that_changes_after_the_plan_is_not_solved(place):

@@ -73,9 +73,9 @@ def _reach_faults(item: Device | ResourceSliceSpec, path: str) -> Faults:
         yield from spelled(item.node_name, object_name, f"{path}.nodeName")
     yield from new_node_selector_faults(item.node_selector, f"{path}.nodeSelector")
     if item.all_nodes is False:
-        yield Fault(f"{path}.allNodes", "must be true where it is set")
+        yield Fault(f"{path}.allNodes", "must be true if set")
     if isinstance(item, ResourceSliceSpec) and item.per_device_node_selection is False:
-        yield Fault(f"{path}.perDeviceNodeSelection", "must be true where it is set")
+        yield Fault(f"{path}.perDeviceNodeSelection", "must be true if set")
 
 
 def _device_reach_faults(device: Device, each: bool, path: str) -> Faults:

@@ -142,7 +142,7 @@ def decimal_integer(text: str) -> str:
     """Say what keeps a text from being a 64-bit integer as it is printed: no sign `+`, no leading zeros."""
     if _DECIMAL.fullmatch(text) and len(text) <= _MOST_DIGITS and -(2**63) <= int(text) < 2**63:
         return ""
-    return f"must be a whole number of 64 bits without '+' or leading zeros{_not(text)}"
+    return f"must be a 64-bit integer without '+' or leading zeros{_not(text)}"
 
 
 @lru_cache(maxsize=1 << 12)

@@ -98,9 +98,9 @@ def _huge_page_faults(
 ) -> Faults:
     for name in huge:
         if name not in limits:
-            yield Fault(below(f"{path}.limits", name), "required beside a request for huge pages")
+            yield Fault(below(f"{path}.limits", name), "required with a request for huge pages")
     if not {"cpu", "memory"} & (requests.keys() | limits.keys()):
-        yield Fault(path, "must ask for cpu or memory beside huge pages")
+        yield Fault(path, "must request cpu or memory along with huge pages")
 
 
 def _claim_faults(resources: ResourceRequirements, path: str) -> Faults:

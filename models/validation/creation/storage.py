@@ -53,7 +53,7 @@ def new_persistent_volume_faults(volume: PersistentVolume) -> Faults:
     yield from _access_mode_faults(spec.access_modes, "spec.accessModes")
     for name, quantity in spec.capacity.items():
         if name != "storage":
-            yield Fault(f"spec.capacity.{name}", "is no capacity of a volume; use storage")
+            yield Fault(f"spec.capacity.{name}", "is not a volume resource; use storage")
         elif quantity <= 0:
             yield Fault("spec.capacity.storage", f"must be greater than 0, not {format_quantity(quantity)}")
     yield from spelled(spec.storage_class_name, object_name, "spec.storageClassName")

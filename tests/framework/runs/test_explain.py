@@ -161,7 +161,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
         pytest.param(
             [*TWICE, pod("v").label(app="web").times(3).on("n"), P.spread("zone")],
-            [f"skew would be 4 in {ZONE}=z1 (3 there, 0 where fewest are): 3 over maxSkew 1"],
+            [f"skew would be 4 in {ZONE}=z1 (3 there, 0 in the smallest domain): 3 over maxSkew 1"],
             id="a spread constraint",
         ),
         pytest.param(

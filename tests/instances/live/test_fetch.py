@@ -214,7 +214,7 @@ HOPELESS = [
         id="A server repeats a token",
     ),
     pytest.param([counting] * 500, "/pods: the list has no end", id="A server counts for ever"),
-    pytest.param([broken], "no API server: it sent no JSON", id="What answers is something else"),
+    pytest.param([broken], "is not a JSON object; check the API", id="What answers is something else"),
 ]
 
 
@@ -242,7 +242,7 @@ def test_a_kind_that_is_not_served_is_left_out():
 def test_what_serves_no_nodes_or_pods_is_no_cluster(kind):
     cluster = bundled()
     cluster.unserved.add(kind)
-    with serving(cluster), pytest.raises(KubestowError, match="what answers is no cluster"):
+    with serving(cluster), pytest.raises(KubestowError, match="does not list both nodes and pods"):
         Fetched(cluster)
 
 

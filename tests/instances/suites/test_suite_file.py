@@ -91,7 +91,7 @@ WRONG = [
     ("a gate that is not known", "{featureGates: {X: false}, instances: [a]}", "unknown gate 'X'"),
     ("a gate that is a text", "{featureGates: {X: 'no'}, instances: [a]}", "X: must be true or false"),
     ("no time", "{timeLimit: 0, instances: [a]}", "timeLimit: must be a positive number of seconds"),
-    ("no workers", "{workers: 0, instances: [a]}", "workers: must be a whole number from 1"),
+    ("no workers", "{workers: 0, instances: [a]}", "workers: must be an integer from 1"),
     ("another preference", "{prefer: cheap, instances: [a]}", "prefer: must be one of none, scores"),
 ]  # fmt: skip
 
@@ -172,7 +172,7 @@ def test_a_tier_is_a_line_and_instances_are_sorted():
     "tier, words",
     [
         ("{tier: t, sense: up, value: 1, by: v}", "sense: must be max or min, not 'up'"),
-        ("{tier: t, sense: max, value: x, by: v}", "value: must be a whole number, not 'x'"),
+        ("{tier: t, sense: max, value: x, by: v}", "value: must be an integer, not 'x'"),
         ("{tier: t, sense: max, by: v}", "value: required"),
         ("{tier: t, sense: max, value: 2, bound: 1, by: v}", "bound: the value 2 is beyond it"),
         ("{tier: t, sense: max, value: 1, by: v, bond: 2}", "bond: unknown field"),

@@ -147,7 +147,7 @@ def test_notes(change, note):
             set_to("pod/p", "spec.priorty", 1),
             "Pod shop/p: spec.priorty: an unknown field; did you mean priority?",
         ),
-        (set_to("pod/p", "spec.priority", "x"), "Pod shop/p: spec.priority: must be a whole number"),
+        (set_to("pod/p", "spec.priority", "x"), "Pod shop/p: spec.priority: must be an integer"),
         (set_to("pod/p", "spec.priorityClassName", "none"), "there is no PriorityClass 'none'"),
         (set_to("pod/p", "spec.priority.x", 1), "'x' is not below a map"),
         (set_to("pod/p", "spec.containers[3].name", "x"), "there is no item [3]"),

@@ -76,7 +76,7 @@ def test_nothing_is_no_scenario_and_groups_alone_are_a_mistake(tmp_path):
     assert spelled() is None
     file = tmp_path / "groups.yaml"
     file.write_text("apiVersion: v1\nkind: Node\nmetadata: {name: big}\n")
-    with pytest.raises(KubestowError, match="--node-groups goes with --add-nodes"):
+    with pytest.raises(KubestowError, match="--node-groups requires --add-nodes"):
         spelled(node_groups=[str(file)])
     [group] = spelled(node_groups=[str(file)], add_nodes=["big=1"]).node_groups
     assert group["metadata"] == {"name": "big"}
@@ -144,13 +144,13 @@ def test_the_file_of_the_page_can_be_read():
         ([], "f.yaml: must be a map"),
         ({}, "f.yaml: changes: required"),
         ({"kind": "Scenario", "changes": []}, "kind: must be WhatIf, not 'Scenario'"),
-        ({"changes": [{}]}, "changes[0]: must say one change, of addNodes"),
-        ({"changes": [{"remove": "a", "cordon": "b"}]}, "changes[0]: must say one change"),
+        ({"changes": [{}]}, "changes[0]: must specify exactly one change of addNodes"),
+        ({"changes": [{"remove": "a", "cordon": "b"}]}, "changes[0]: must specify exactly one change"),
         ({"changes": [{"remove": "a", "count": 1}]}, "changes[0].count: unknown field; known are remove"),
         ({"changes": [{"scale": "deploy/web"}]}, "changes[0].replicas: required"),
         ({"changes": [{"set": "pod/p"}]}, "changes[0].field: required"),
         ({"chagnes": [], "changes": [{"remove": "a"}]}, "chagnes: unknown field"),
-        ({"nodeGroups": ["big"], "changes": [{"remove": "a"}]}, "nodeGroups[0]: is no Kubernetes object"),
+        ({"nodeGroups": ["big"], "changes": [{"remove": "a"}]}, "nodeGroups[0]: is not a Kubernetes object"),
     ],
 )
 def test_a_file_that_is_wrong_is_told_in_a_line(document, words):

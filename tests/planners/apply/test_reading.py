@@ -46,11 +46,11 @@ def put(path, value):
 
 
 WANTED = "is not a plan, as `kubestow solve -o json` prints it"
-DUMP = "only the input of a plan that `kubectl get -o json` or the like wrote has what is needed"
+DUMP = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 REFUSED = [
     pytest.param(
         put(["stats", "verified"], False),
-        "stats.verified: is false: only a plan that was replayed may be carried out",
+        "stats.verified: is false: only a plan that was replayed can be applied",
         id="a plan that was not replayed",
     ),
     pytest.param(
@@ -96,9 +96,7 @@ def test_a_plan_that_may_not_be_carried_out_is_refused_in_one_line(change, words
 @pytest.mark.parametrize(
     "text, words",
     [
-        pytest.param(
-            "", "is empty; what is needed is a plan, as `kubestow solve -o json` prints it", id="nothing"
-        ),
+        pytest.param("", "is empty; expected a plan, as `kubestow solve -o json` prints it", id="nothing"),
         pytest.param("[]", WANTED, id="a list"),
         pytest.param(
             '{"a": 1}\n{"b": 2}',
@@ -107,7 +105,7 @@ def test_a_plan_that_may_not_be_carried_out_is_refused_in_one_line(change, words
         ),
         pytest.param(
             '{"before": {}, "after": {}}',
-            "is a comparison of two releases, and none of its plans is to be carried out",
+            "is a comparison of two releases, and its plans cannot be applied",
             id="an upgrade",
         ),
     ],

@@ -24,7 +24,7 @@ from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MOST_NODES
 from kubestow.planners.diagnosis.why.question import why
 
-KEEPS = "while all of them stand no plan places it"
+KEEPS = "no plan places it while all of them apply"
 FAMILIES = (tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny, tiny_volumes, tiny_trees)
 
 

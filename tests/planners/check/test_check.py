@@ -172,7 +172,7 @@ def test_an_answer_that_was_tampered_with_does_not(objects, change):
 def test_a_pod_that_could_come_later_is_company():
     told = document(LONELY)
     late = [*LONELY, pod("late").label(app="none")]
-    assert "while all of them stand no plan places it" in wrong(late, told)
+    assert "no plan places it while all of them apply" in wrong(late, told)
 
 
 def test_a_victim_that_may_be_evicted_does_not_stay():
@@ -180,7 +180,7 @@ def test_a_victim_that_may_be_evicted_does_not_stay():
     told = document(GUARDED)
     late = [*GUARDED, pod("late").priority(2000)]
     claims = wrong(late, told)
-    assert "while all of them stand no plan places it" in claims
+    assert "no plan places it while all of them apply" in claims
 
 
 @pytest.mark.parametrize(
@@ -305,8 +305,8 @@ def test_a_core_of_rules_of_devices_is_searched_once_more():
     assert told["proof"]["kind"] == "search"
     assert {row["kind"] for row in told["core"]} == {"deviceRequest", "deviceConstraint"}
     found = {item.claim: item for item in check_document(cluster(*PAIRED), told)}
-    assert found["while all of them stand no plan places it"].how == "every step after every other tried"
-    assert all(item.holds for item in found.values() if not item.claim.startswith("fields beside"))
+    assert found["no plan places it while all of them apply"].how == "every step after every other tried"
+    assert all(item.holds for item in found.values() if not item.claim.startswith("fields other than"))
 
 
 @pytest.mark.parametrize("field", ["device", "pool", "driver"])
@@ -323,7 +323,7 @@ def test_rules_of_devices_that_do_not_keep_the_pod_are_refused(kind):
     told = document(PAIRED)
     told["core"] = [row for row in told["core"] if row["kind"] != kind]
     assert len(told["core"]) == 1
-    assert "while all of them stand no plan places it" in wrong(PAIRED, told)
+    assert "no plan places it while all of them apply" in wrong(PAIRED, told)
 
 
 @pytest.mark.parametrize("seed", range(24))

@@ -40,7 +40,7 @@ def test_moves_hold_as_they_were_made(command, told):
     result, found = checked(told(command))
     assert result.exit_code == 0
     assert [
-        claim for claim, holds in found.items() if holds is None and "beside the steps" not in claim
+        claim for claim, holds in found.items() if holds is None and "other than the steps" not in claim
     ] == []
     assert any(claim.endswith(EVERY) for claim in found)
 
@@ -86,7 +86,7 @@ def test_a_drain_that_is_impossible_is_not_checked():
             lambda d: d["unmovable"].append(
                 {"pod": d["optimal"]["moves"][0]["pod"], "node": "n", "reason": "said"}
             ),
-            "who is said to stay does not move",
+            "pods listed as staying do not move",
             id="a pod that stays and moves",
         ),
         pytest.param(

@@ -241,7 +241,7 @@ def test_a_scheduler_without_workers_and_a_worker_are_no_engines():
     "options, words",
     [
         ({"engine": "spark"}, "--engine: 'spark' is not one of local, dask"),
-        ({"dask": "tcp://host:1"}, "--dask goes with --engine dask only"),
+        ({"dask": "tcp://host:1"}, "--dask requires --engine dask"),
     ],
 )
 def test_engines_that_are_none_are_refused(options, words):

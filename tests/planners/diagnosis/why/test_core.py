@@ -359,7 +359,7 @@ def unchecked_or_wrong(snapshot):
     only in a large round may that be left to the solver's word.
     """
     found = []
-    judged = ("without it", "while all of them stand")[: 1 + (len(snapshot.nodes) <= MOST_NODES)]
+    judged = ("without it", "while all of them apply")[: 1 + (len(snapshot.nodes) <= MOST_NODES)]
     for left in solve(snapshot, OPTIONS).unschedulable:
         document = why(snapshot, left.pod, OPTIONS)
         assert document["answer"] in ("impossible", "atACost")
