@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from . import _aliases
+# Absolute, because pytest also imports this file without a package if the checkout is named `kubestow-main`.
+from kubestow import _aliases
 
 if TYPE_CHECKING:
     from .api.advice import Advice

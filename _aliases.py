@@ -404,4 +404,5 @@ class AliasImporter:
 
 def install() -> None:
     """Register the hook ahead of the path finder, which would load a moved package's modules twice."""
-    sys.meta_path.insert(0, AliasImporter())
+    if not any(isinstance(finder, AliasImporter) for finder in sys.meta_path):
+        sys.meta_path.insert(0, AliasImporter())

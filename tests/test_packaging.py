@@ -1,6 +1,7 @@
 """The package as a whole: what is shipped, and what an import costs."""
 
 import ast
+import runpy
 import subprocess
 import sys
 import tomllib
@@ -80,3 +81,8 @@ def test_what_is_pinned_is_what_the_package_asks_for():
         for pin in found:
             [version] = [spec.version for spec in pin.specifier]
             assert version in wanted.specifier, f"{pin} is stale: make constraints"
+
+
+def test_the_root_module_imports_without_a_package():
+    """pytest imports it like that from a checkout whose name is not an identifier."""
+    assert runpy.run_path(str(ROOT / "__init__.py"))["__version__"] == kubestow.__version__

@@ -3,7 +3,7 @@
 import pytest
 
 from kubestow.models.errors import InputError
-from kubestow.models.kubernetes.kinds import KINDS
+from kubestow.models.kubernetes.kinds import CUSTOM_KINDS, KINDS
 from kubestow.models.validation import RULES, check, creation_faults, faults, read
 from kubestow.models.validation.creation import NEW_RULES
 
@@ -487,4 +487,5 @@ def test_the_first_fault_is_raised_with_its_parts():
 
 
 def test_rules_are_for_kinds_that_exist():
-    assert RULES.keys() | NEW_RULES.keys() <= KINDS.keys()
+    custom = {f"{kind}.{group}" for kind, group in CUSTOM_KINDS}
+    assert RULES.keys() | NEW_RULES.keys() <= KINDS.keys() | custom
