@@ -53,7 +53,7 @@ def verdict(plan: Plan) -> str:
     seconds = f"{plan.stats.wall_seconds:.1f} s"
     if plan.scheduler == "greedy":
         return f"greedy, {seconds}"
-    if plan.status == "OPTIMAL" and not (plan.steps or plan.unschedulable):
+    if plan.status == "OPTIMAL" and not (plan.placed() or plan.unschedulable):
         return f"no pod to schedule, {seconds}"
     if plan.status == "OPTIMAL":
         return f"proven optimal, {seconds}"
