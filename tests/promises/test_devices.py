@@ -31,8 +31,8 @@ EXHAUSTIVE = [
     *((tiny_mixed, seed) for seed in range(few_or_all(40, 80))),
 ]
 NEVER_WORSE = [
-    *((small_devices, seed) for seed in range(few_or_all(50, 200))),
-    *((small_mixed, seed) for seed in range(few_or_all(30, 80))),
+    *((small_devices, seed) for seed in range(few_or_all(25, 200))),
+    *((small_mixed, seed) for seed in range(few_or_all(15, 80))),
 ]
 
 

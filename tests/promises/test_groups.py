@@ -26,7 +26,7 @@ def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
     check_optimal(snapshot)
 
 
-@pytest.mark.parametrize("seed", range(few_or_all(60, 200)))
+@pytest.mark.parametrize("seed", range(few_or_all(30, 200)))
 def test_the_plan_is_never_worse_than_greedys(seed):
     """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
     snapshot = small_groups(seed)

@@ -6,7 +6,7 @@ from support.proof import HURRIED, solve_and_replay, told
 from support.strategies import small, small_rounds
 from support.sweeps import few_or_all
 
-SEEDS = range(few_or_all(100, 300))
+SEEDS = range(few_or_all(50, 300))
 
 
 def check_not_worse(snapshot):

@@ -8,6 +8,7 @@ import time
 
 import pytest
 from support.noting import Noting
+from support.sweeps import few_or_all
 from support.traces import event, openb_tables, pod, written
 
 from kubestow.solver.options import SolveOptions
@@ -76,7 +77,7 @@ def begun(place):
     "form, kills",
     [
         pytest.param("csv", 5, id="five times"),
-        pytest.param("parquet", 20, id="twenty times, in Parquet", marks=pytest.mark.slow),
+        pytest.param("parquet", few_or_all(5, 20), id="in Parquet", marks=pytest.mark.slow),
     ],
 )
 def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, form, kills):

@@ -51,8 +51,8 @@ def test_the_moves_are_those_of_the_exhaustive_search(goal, seed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
-def test_so_they_are_in_two_hundred_rounds(goal):
-    for seed in range(15, 200):
+def test_so_they_are_in_many_rounds(goal):
+    for seed in range(15, few_or_all(60, 200)):
         snapshot, wishes = drawn(seed, goal)
         found = rebalance(snapshot, wishes, OPTIONS).optimal
         assert found.proven, seed
