@@ -27,7 +27,7 @@ def text(name: str, value: object) -> None:
     KubestowError
     """
     if not isinstance(value, str):
-        raise KubestowError(f"{name}: must be text (in quotes), not {value!r}")
+        raise KubestowError(f"{name}: must be a string (in quotes), not {value!r}")
 
 
 def listed(name: str, value: object) -> None:

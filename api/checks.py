@@ -32,7 +32,7 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     for name, times in titles.items():
         if times > 1:
             raise InputError(
-                "", name, "", f"appears {times} times in the cluster; names of a kind are unique"
+                "", name, "", f"appears {times} times in the cluster; names must be unique within a kind"
             )
     for item in objects:
         check_new(item, "")

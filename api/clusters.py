@@ -68,8 +68,9 @@ class Cluster(Shown):
         pods = [pod for pod in self.snapshot.pods if not pod.is_terminal]
         running = sum(bool(pod.spec.node_name) for pod in pods)
         return Text(
-            f"{self.name}: {count(len(self.snapshot.nodes), 'node')}, {count(running, 'running pod')}, "
-            f"{count(len(pods) - running, 'waiting pod')}, kube-scheduler {self.snapshot.kube_version}"
+            f"{self.name}: {count(len(self.snapshot.nodes), 'node')}, "
+            f"{count(running, 'running pod')}, {count(len(pods) - running, 'pending pod')}, "
+            f"kube-scheduler {self.snapshot.kube_version}"
         )
 
     def to_frame(self) -> Frame:

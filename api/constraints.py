@@ -38,7 +38,7 @@ def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
 
     name = plugin.name
     if name != family.name:
-        raise ValueError(f"the filter is called {name} and the family {family.name}: they are one rule")
+        raise ValueError(f"the filter {name} and the family {family.name} must have the same name")
     entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
     with registered(Extension(entry, plugin, family)):
         yield

@@ -30,7 +30,7 @@ class Search(TypedDict, total=False):
 
 
 _NUMBER: Final = ((Integral,), "an integer")
-_TEXT: Final = ((str,), "text")
+_TEXT: Final = ((str,), "a string")
 TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "time_limit": ((Real,), "a number of seconds"),
     "work_limit": ((Real, type(None)), "a number or None"),

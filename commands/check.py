@@ -13,7 +13,7 @@ from .inputs import clusters, complete_instance, input_options
 from .live import live_options
 from .printing import Printing, printing
 
-_ORDER: Final = "`kubestow check FILE [INSTANCE]` takes an earlier answer first, then what it was made from"
+_ORDER: Final = "`kubestow check FILE [INSTANCE]` takes the result first, then its input"
 
 
 class _Document(click.Path):
@@ -61,7 +61,7 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     except InputError as error:
         raise InputError(file, "", "", f"{error.message}; {_ORDER}") from None
     if {"apiVersion", "kind"} <= document.keys():
-        raise InputError(file, "", "", f"is a Kubernetes object, no earlier answer; {_ORDER}")
+        raise InputError(file, "", "", f"is a Kubernetes object, not a kubestow result; {_ORDER}")
     check_version(file, document)
     name = instance if choices["live"] else instance or instance_of(document)
     if name is None and not choices["live"]:

@@ -55,7 +55,7 @@ Examples:
     help="Leave unmovable pods in place. By default they make the drain impossible.",
 )
 @move_options
-@printing("wide", "name", "json", "yaml", names="the pods that move, in their order")
+@printing("wide", "name", "json", "yaml", names="the moved pods, in order")
 @effort_options
 @live_options
 @input_options

@@ -91,7 +91,7 @@ def exporter(
         interrupted = _round(metrics, arguments, search, choices)
         click.echo(metrics.text(), nl=False)
         if interrupted:
-            leave(INTERRUPTED, "interrupted; these are the numbers of the best plan so far")
+            leave(INTERRUPTED, "interrupted; these metrics describe the best plan so far")
         return
 
     if instance == "-":

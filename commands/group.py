@@ -135,7 +135,7 @@ def before_a_plan() -> Iterator[None]:
     try:
         yield
     except Unreplayed:
-        complain("interrupted twice; the plan that was found is not printed, as it was not replayed")
+        complain("interrupted twice; the plan was not replayed, so it is not printed")
         raise click.exceptions.Exit(INTERRUPTED) from None
     except BaseException as error:
         if not is_interrupt(error):

@@ -40,7 +40,7 @@ def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
         return False
     if choices["live"] or (is_plugin() and not arguments and choices["input_format"] == "manifests"):
         if arguments:
-            raise click.UsageError("--live takes no INSTANCE: the cluster is the instance")
+            raise click.UsageError("--live and an INSTANCE cannot be combined")
         if choices["input_format"] != "manifests":
             raise click.UsageError(f"--live and --format {choices['input_format']} cannot be combined")
         return True

@@ -223,7 +223,10 @@ def printing(
                 selector=selector,
             )
             if pods and output in _DOCUMENTS and (how.namespace or how.selector):
-                note(f"-o {output} has all pods; --namespace and --selector are for tables and names")
+                note(
+                    f"-o {output} includes all pods; --namespace and --selector apply only to tables and "
+                    "names"
+                )
             return function(*arguments, printing=how, **choices)
 
         decorators = [_output_option(("table", *formats), names), *_TABLE_OPTIONS]

@@ -31,7 +31,7 @@ Examples:
 """,
 )
 @click.argument("cases", nargs=-1, required=True, metavar="CASES...", callback=stdin_once)
-@printing("wide", "name", "json", names="the pods that wake", pods=True)
+@printing("wide", "name", "json", names="the requeued pods", pods=True)
 @_GATES
 @kube_version_option
 def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
@@ -73,7 +73,7 @@ Examples:
 """,
 )
 @click.argument("script")
-@printing("wide", "name", "json", names="the pods that wait at the end", pods=True)
+@printing("wide", "name", "json", names="the pods still pending at the end", pods=True)
 @_GATES
 @kube_version_option
 def queue(script: str, printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
@@ -93,7 +93,7 @@ def queue(script: str, printing: Printing, feature_gates: str, kube_version: Kub
     timelines = read_timelines(script)
     rejectors = {name for each in timelines for step in each.steps for name in (*step.plugins, *step.pending)}
     for name in sorted(rejectors - {*HINT_PLUGINS, *GROUP_HINTS}):
-        note(f"{name} has no hints, so every event counts for its pods")
+        note(f"{name} has no queueing hints, so every event requeues its pods")
     documents = [replay(timeline, gates, kube_version) for timeline in timelines]
     view = printing.view(script, (pod for timeline in timelines for pod in timeline.pods()))
     left = view.shown(key for document in documents for key in left_in_queue(document))

@@ -80,7 +80,7 @@ def rebalance(
         )
     if price and goal not in ("free-nodes", "cheapest"):
         raise click.UsageError(
-            f"--price requires --goal free-nodes or cheapest; --goal {goal} counts no price"
+            f"--price requires --goal free-nodes or cheapest; --goal {goal} ignores prices"
         )
     with operation(instances, choices | {"price": price}) as (cluster, search):
         result = changes.rebalance(

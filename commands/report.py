@@ -112,9 +112,9 @@ def report(
     if is_study(document):
         if output is None or plot or instance or log or topology_key:
             words = (
-                f"a page alone, with -o FILE; `kubestow study-report {document} --plot FILE` draws figures"
+                f"an HTML page, with -o FILE; `kubestow study-report {document} --plot FILE` draws figures"
             )
-            raise click.UsageError(f"of a study's folder there is {words}")
+            raise click.UsageError(f"a study folder can only be rendered as {words}")
         _write(output, page_of_study(document))
         return
     name, content = read_file(document, "one document")
@@ -130,7 +130,7 @@ def report(
         _write(output, changes_page(read, snapshot))
         return
     if not isinstance(read, Rounds) and (instance or topology_key):
-        raise click.UsageError("--instance and --topology-key go with a plan or a comparison only")
+        raise click.UsageError("--instance and --topology-key require a plan or a comparison")
     if not isinstance(read, Rounds) and whys:
         raise click.UsageError("--why requires a plan or a comparison")
     solved = _solved(read, instance, choices) if isinstance(read, Rounds) else None
@@ -228,7 +228,7 @@ def _solved(
                 for name, plan in rounds.plans.items()
             }
         except ReplayFailure as error:
-            hint = "a report needs the plan's own instance, with the options that it was read with"
+            hint = "a report needs the plan's instance, loaded with the same options"
             raise ReplayFailure(f"{snapshot.name}: {error} ({hint})") from None
 
 
@@ -257,10 +257,10 @@ def _what_is_missing(name: str) -> str:
     adds = "adds capacities, constraints and budgets"
     if name == "live" or name.startswith("live:"):
         return (
-            f"the cluster {name} has moved on since; a snapshot that is solved in its place and named by "
+            f"the live cluster {name} may have changed; solving a snapshot and passing it as "
             f"--instance {adds} (docs/report.md)"
         )
-    return f"the instance {name} is not here; --instance FILE {adds}"
+    return f"the instance {name} was not found; --instance FILE {adds}"
 
 
 def _recorded(name: str, choices: Mapping[str, Any]) -> list[str]:

@@ -93,7 +93,7 @@ def simulate(
     if scenario is None and choices["live"]:
         raise click.UsageError("--live requires a SCENARIO with events and a duration")
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
-        raise click.UsageError("--log and --metrics cannot be one file")
+        raise click.UsageError("--log and --metrics must be different files")
     name = scenarios.NAMES[0] if scenario is None else scenario
     live = partial(live_cluster, choices) if choices["live"] else None
     loaded = simulations.read_scenario(name, kube_version, feature_gates, live)

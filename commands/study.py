@@ -99,7 +99,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
         result = run_study(loaded, options, tell, interrupted, scheduler_of(choices)).study
         _write(result, printing)
     if result.interrupted:
-        leave(INTERRUPTED, "interrupted; these are the instances that were done")
+        leave(INTERRUPTED, "interrupted; showing the completed instances")
     failed = sum(row.status == ERROR for row in result.instances)
     if failed:
         leave(INCOMPLETE, f"{failed} of {len(loaded)} instances could not be solved")
@@ -138,7 +138,7 @@ def _loaded(
             loaded += [item.cluster for item in clusters(group, how)]
         except KubestowError as error:
             if group and group != ["-"] and is_study(group[0]):
-                raise click.UsageError(f"{group[0]} is a study file: --into DIR runs it") from None
+                raise click.UsageError(f"{group[0]} is a study file: run it with --into DIR") from None
             first = first or error
             loaded.append(StudiedInstance.failed(" ".join(group) or "live", str(error)))
     if first is not None and all(isinstance(item, StudiedInstance) for item in loaded):

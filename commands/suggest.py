@@ -117,7 +117,7 @@ def suggest(
         save_changes(save, first, "there is no suggestion")
     printing.show(result, cluster, _changed(found))
     if found.interrupted:
-        leave(INTERRUPTED, "interrupted; this was known so far")
+        leave(INTERRUPTED, "interrupted; showing the results so far")
 
 
 def _split(

@@ -40,5 +40,5 @@ def refuse_crowds(snapshot: Snapshot, file: str) -> None:
     ):
         total += pods_of(item)
         if total > MOST_PODS:
-            message = f"would bring the workloads to {total} pods; {MOST_PODS} is the most"
+            message = f"would bring the workloads to {total} pods; the limit is {MOST_PODS}"
             raise InputError(file, title(item), "spec", message)

@@ -47,7 +47,7 @@ def expand_controllers(objects: Objects) -> None:
     ):
         total += max(0, maker.missing)
         if total > MOST_PODS:
-            message = f"would bring --expand to {total} pods; {MOST_PODS} is the most"
+            message = f"would bring --expand to {total} pods; the limit is {MOST_PODS}"
             raise InputError(maker.file, f"{maker.owner.kind} {maker.owner.key}", maker.field, message)
         makers.append(maker)
     for maker in makers:

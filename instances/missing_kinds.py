@@ -17,7 +17,7 @@ from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.snapshot import Snapshot
 from .dump import resource
 
-_NOT_FOUND: Final = "each counts as one that does not exist"
+_NOT_FOUND: Final = "each is treated as missing"
 _SPREADING: Final = ("ReplicaSet", "StatefulSet", "ReplicationController")
 
 OWNERS: Final = (*_SPREADING, "DaemonSet", "Job")
@@ -38,7 +38,7 @@ def missing_kinds(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str
         for pod in snapshot.pods
         if not pod.is_terminal and not pod.spec.node_name and not pod.spec.topology_spread_constraints
     ]
-    consequence = "default spreading does not see which pods belong together"
+    consequence = "default topology spreading cannot group the pods"
     return [*_objects(snapshot, besides), *_owners(snapshot, spread, _SPREADING, besides, consequence)]
 
 
@@ -54,7 +54,7 @@ def _objects(snapshot: Snapshot, besides: Collection[str]) -> Iterator[str]:
         ("PersistentVolumeClaim", snapshot.persistent_volume_claims, named.claims, _NOT_FOUND),
         ("PersistentVolume", snapshot.persistent_volumes, named.volumes, _NOT_FOUND),
         ("StorageClass", snapshot.storage_classes, named.storage_classes, _NOT_FOUND),
-        ("CSINode", snapshot.csi_nodes, named.csi_drivers, "no limit of volumes on a node is known"),
+        ("CSINode", snapshot.csi_nodes, named.csi_drivers, "volume attachment limits are unknown"),
         ("ResourceClaim", snapshot.resource_claims, named.device_claims, _NOT_FOUND),
         ("ResourceClaimTemplate", snapshot.resource_claim_templates, named.templates, _NOT_FOUND),
         ("DeviceClass", snapshot.device_classes, named.devices, _NOT_FOUND),
@@ -62,7 +62,7 @@ def _objects(snapshot: Snapshot, besides: Collection[str]) -> Iterator[str]:
         ("PodGroup", snapshot.pod_groups, _in_group, _NOT_FOUND),
         ("CompositePodGroup", snapshot.composite_pod_groups, named.parents, _NOT_FOUND),
         ("Workload", snapshot.workloads, _in_workload, _NOT_FOUND),
-        ("Namespace", snapshot.namespaces, _selects_namespaces, "no namespaceSelector selects any"),
+        ("Namespace", snapshot.namespaces, _selects_namespaces, "no namespaceSelector matches"),
     )
     for kind, objects, concerns, consequence in rows:
         if not objects and kind not in besides and any(map(concerns, named.pods)):
@@ -72,7 +72,7 @@ def _objects(snapshot: Snapshot, besides: Collection[str]) -> Iterator[str]:
 def missing_owners(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str]:
     """Return a line for each kind of workload that pods belong to and the snapshot lacks."""
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
-    return list(_owners(snapshot, pods, OWNERS, besides, "nothing takes the place of a pod that goes"))
+    return list(_owners(snapshot, pods, OWNERS, besides, "deleted pods are not replaced"))
 
 
 def _owners(

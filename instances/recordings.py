@@ -53,14 +53,14 @@ def _case(raw: Any, reader: "_Reader", plugins: Sequence[str]) -> HintCase:
     reader = reader.inside(f"case {name}")
     plugin = reader.text(raw, "plugin")
     if plugin not in plugins:
-        raise reader.fault("plugin", f"unknown plugin {plugin!r}; known are {', '.join(plugins)}")
+        raise reader.fault("plugin", f"unknown plugin {plugin!r}; choose from {', '.join(plugins)}")
     pod = reader.item(raw.get("pod"), "pod")
     if not isinstance(pod, Pod):
-        raise reader.fault("pod", "must be the Pod that waits")
+        raise reader.fault("pod", "must be the pending Pod")
     old, new = reader.change(raw)
     time = reader.time(raw, "time")
     if time is not None and (old is not None or new is not None):
-        raise reader.fault("time", "is for a case in which nothing changes; it has no old and no new")
+        raise reader.fault("time", "cannot be combined with old or new")
     found = reader.items(raw)
     return HintCase(name, plugin, pod, old, new, tuple(_objects(found)), time, _configuration(found))
 
@@ -77,7 +77,7 @@ def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
     for file, content in read_files([path]):
         documents = [document for document in read_documents(file, content) if document is not None]
         if not documents:
-            raise InputError(file, "", "", "is empty; expected a list of scripts, or one alone")
+            raise InputError(file, "", "", "is empty; expected a list of scripts, or a single script")
         for document in documents:
             for index, raw in enumerate(document if isinstance(document, list) else [document]):
                 timelines.append(_timeline(raw, _Reader(file, f"script {index + 1}")))
@@ -113,7 +113,7 @@ def _step(raw: Any, reader: "_Reader") -> Step:
         raise reader.fault("", "must be a map with at and op")
     at = raw.get("at")
     if isinstance(at, bool) or not isinstance(at, (int, float)) or not 0 <= at < 1e9:
-        raise reader.fault("at", "must be a number of seconds from 0 on")
+        raise reader.fault("at", "must be a non-negative number of seconds")
     op: Any = raw.get("op")
     if op not in _OPERATIONS:
         raise reader.fault("op", f"must be one of {', '.join(_OPERATIONS)}")
@@ -161,7 +161,7 @@ class _Reader:
         """Return a text that must be there."""
         value = raw.get(field)
         if not isinstance(value, str) or not value:
-            raise self.fault(field, "required, as text")
+            raise self.fault(field, "required, as a string")
         return value
 
     def time(self, raw: Mapping[str, Any], field: str) -> datetime | None:

@@ -27,8 +27,8 @@ def load_costs(path: str | Path) -> StepCosts:
     InputError
         For anything that is none.
     """
-    file, content = read_file(path, "one file of costs")
-    top = Section(file, "", plain(the_document(file, content, "costs of steps")))
+    file, content = read_file(path, "one cost file")
+    top = Section(file, "", plain(the_document(file, content, "step costs")))
     if top.text("kind", _KIND) != _KIND:
         raise top.fault("kind", f"must be {_KIND}")
     top.text("apiVersion", "")

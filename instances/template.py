@@ -81,7 +81,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     [pod] = pods
     admitted = [admit(group, classes, name) for group in groups]
     if admitted and _group_of(pod) != admitted[0].key:
-        words = f"names no member of PodGroup {admitted[0].key}; its podGroupName would be {admitted[0].name}"
+        words = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
         raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
     return replace(
         _template(name, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
@@ -142,7 +142,9 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     if not found:
         raise KubestowError(f"--pod: '{name}' is neither a file nor a pod of {snapshot.name}")
     if len(found) > 1:
-        raise KubestowError(f"--pod: '{name}' is one of {', '.join(pod.key for pod in found)}")
+        raise KubestowError(
+            f"--pod: '{name}' is ambiguous; choose from {', '.join(pod.key for pod in found)}"
+        )
     if gang := gang_template(snapshot, found[0]):
         return gang
     factory = PodFactory(snapshot)
@@ -180,17 +182,17 @@ def _require_made(name: str, pod: Pod, snapshot: Snapshot) -> None:
 def _template(name: str, pod: Pod, groups: Iterable[PodGroup], snapshot: Snapshot) -> Template:
     _require_made(name, pod, snapshot)
     if pod.spec.workload_ref is not None:
-        words = "is a member of a Workload by v1alpha1, of which no copies are made; schedulingGroup is known"
+        words = "belongs to a v1alpha1 Workload, which cannot be copied; use schedulingGroup"
         raise InputError(name, f"Pod {pod.key}", "spec.workloadRef", words)
     key = _group_of(pod)
     if not key:
         return Template(pod)
     group = next((group for group in groups if group.key == key), None)
     if group is None:
-        words = f"names PodGroup {key}, which is not there: a copy of the pod is a copy of its gang"
+        words = f"names PodGroup {key}, which is missing; add it, because the whole gang is copied"
         raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", words)
     gang = group.spec.scheduling_policy.gang
     if gang is None or gang.min_count is None:
-        words = "is not a gang: a copy needs minCount, which is how many pods it has"
+        words = "is not a gang; set minCount, the number of pods in each copy"
         raise InputError(name, f"PodGroup {group.key}", "spec.schedulingPolicy", words)
     return Template(pod, group)

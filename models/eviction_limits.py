@@ -45,7 +45,9 @@ class PodSelector:
         if colon and (wrong := label_name(namespace)):
             raise ValueError(f"a namespace {wrong}")
         if not colon and not labels.strip():
-            raise ValueError("it is empty: name labels, such as app=db, or a namespace, such as kube-system:")
+            raise ValueError(
+                "the selector is empty; specify labels, such as app=db, or a namespace, such as kube-system:"
+            )
         found = cls(labels.strip(), namespace)
         _ = found._compiled  # what is wrong with it is told now
         return found

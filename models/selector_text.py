@@ -64,7 +64,7 @@ class _Parser:
 
     def _unexpected(self, expected: str) -> ValueError:
         found = self._peek()
-        return ValueError(f"{f'{found!r}' if found else 'the end'} stands where {expected} is expected")
+        return ValueError(f"found {f'{found!r}' if found else 'the end'} but expected {expected}")
 
     def _requirement(self) -> Requirement:
         absent = self._peek() == "!"
@@ -84,16 +84,16 @@ class _Parser:
 
     def _key(self) -> str:
         if self._peek() in _SIGNS or self._peek() == _END:
-            raise self._unexpected("a label's key")
+            raise self._unexpected("a label key")
         key = self._take()
         if wrong := qualified_name(key):
-            raise ValueError(f"a label's key {wrong}")
+            raise ValueError(f"a label key {wrong}")
         return key
 
     def _exact(self, key: str, operator: NodeOperator) -> Requirement:
         value = "" if self._peek() in (",", _END) else self._value()
         if operator in ("Gt", "Lt") and int64(value) is None:
-            raise ValueError(f"{key} is compared with an integer, not {value!r}")
+            raise ValueError(f"{key} must be compared with an integer, not {value!r}")
         return requirement(key, operator, (value,))
 
     def _value(self) -> str:
@@ -101,7 +101,7 @@ class _Parser:
             raise self._unexpected("a value")
         value = self._take()
         if wrong := label_value(value):
-            raise ValueError(f"a label's value {wrong}")
+            raise ValueError(f"a label value {wrong}")
         return value
 
     def _values(self) -> Iterator[str]:

@@ -41,7 +41,7 @@ def story_report(entry: Mapping[str, Any]) -> RenderableType:
         Text.assemble((entry["name"], "bold"), ": ", entry["title"]),
         Text(""),
         Text(entry["story"]),
-        *section("What to expect", columns, rows, (1, 2, 3, 4)),
+        *section("Expected result", columns, rows, (1, 2, 3, 4)),
         *_release(entry["kubeVersion"]),
         Text(""),
         Text(f"source: {entry['source']}", style="dim"),

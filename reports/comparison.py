@@ -22,7 +22,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         Text(f"  greedy:  {summary(greedy)}"),
         *([Text(f"  {given_label(comparison)}:   {summary(comparison.given)}")] if comparison.given else []),
         *([Text(f"  without evictions: {summary(spared.plan)} ({verdict(spared.plan)})")] if spared else []),
-        *([Text(f"  limits of both: {limited(optimal.limits)}")] if optimal.limits is not None else []),
+        *([Text(f"  eviction limits: {limited(optimal.limits)}")] if optimal.limits is not None else []),
         *view.remark,
         Text(""),
         *(Text(line, style="bold") for line in given_findings(comparison)),
@@ -54,7 +54,7 @@ def why_it_matters(comparison: Comparison) -> str:
             return "No plan beats greedy's outcome in any tier."
         if comparison.optimal.status == "OPTIMAL":
             return "Greedy is optimal here: no plan is better in any tier."
-        return "Equal in every tier so far; what is not proven may still be improved."
+        return "Equal in every tier so far; unproven tiers may still improve."
     match = names.OF_LEVEL.fullmatch(tier.name)
     if match is None:
         return _other(tier)
@@ -81,10 +81,10 @@ def _enough(tier: ComparedTier) -> str:
 
 def _other(tier: ComparedTier) -> str:
     what = {
-        names.FALLBACK: "Greedy breaks constraints that fell back by a skew of",
+        names.FALLBACK: "Greedy violates fallback constraints by a skew of",
         names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
-        names.DESIRED_COUNT: "Greedy leaves less room for pods that groups still expect:",
-    }.get(tier.name, f"Both place the same pods; the preference '{tier.name}' tells them apart:")
+        names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
+    }.get(tier.name, f"Both place the same pods, but differ in the preference '{tier.name}':")
     return f"{what} {tier.greedy} against {tier.optimal}."
 
 

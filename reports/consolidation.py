@@ -34,7 +34,7 @@ def consolidation_report(found: Consolidation) -> RenderableType:
 
 def _headline(found: Consolidation) -> str:
     before = f"{money(found.price_now)} for {count(found.priced, 'priced node')}"
-    return f"{money(found.optimal.price)} in place of {before}, {proof_of(found.optimal.tiers)}"
+    return f"{money(found.optimal.price)} instead of {before}, {proof_of(found.optimal.tiers)}"
 
 
 def _how(plan: ConsolidationPlan) -> str:

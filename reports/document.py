@@ -44,7 +44,7 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
         raise InputError(file, "", "", f"is neither JSON nor YAML: {told[0] if told else error!r}") from None
     if not isinstance(document, dict):
         raise InputError(
-            file, "", "", "is not one object, as `kubestow solve -o json` or `-o yaml` writes it"
+            file, "", "", "must be a single object, as written by `kubestow solve -o json` or `-o yaml`"
         )
     return document
 
@@ -69,7 +69,7 @@ def read_comparison(file: str) -> Comparison:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
         raise InputError(
-            file, "", field, f"no document of `kubestow compare -o json`: {fault['msg']}"
+            file, "", field, f"not valid output of `kubestow compare -o json`: {fault['msg']}"
         ) from None
     except OSError as error:
         raise InputError(file, "", "", error.strerror or str(error)) from None

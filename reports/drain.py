@@ -26,7 +26,7 @@ def drain_report(answer: Drain) -> RenderableType:
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
         Text(f"  ours:    {_ours(answer)}", style="bold"),
-        Text(f"  by name: {_by_name(answer.in_name_order, len(answer.nodes))}"),
+        Text(f"  in name order: {_by_name(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
         *_obstacles(answer),
         *_stages(answer),
@@ -94,21 +94,19 @@ def why(obstacle: Obstacle) -> str:
         case "unmovable":
             return "may not move (below)"
         case "budget":
-            return f"budget {obstacle.budget} allows no disruption, ever"
+            return f"budget {obstacle.budget} never allows a disruption"
         case "order":
             return "all orders were tried"
-    must = f"{obstacle.needed} must go elsewhere" + (
-        f" (budget {obstacle.budget})" if obstacle.budget else ""
-    )
+    must = f"{obstacle.needed} must move" + (f" (budget {obstacle.budget})" if obstacle.budget else "")
     if short is None:
         return f"{must}; at most {obstacle.fit} can, proven"
     if not short.nodes:
-        return f"{must}; no node takes them"
-    where = f"{count(len(short.nodes), 'node')} that would take them"
+        return f"{must}; they fit on no node"
+    where = f"{count(len(short.nodes), 'node')} eligible for them"
     if short.resource == "pods":
-        return f"{must}; {where}: room for {short.free}"
+        return f"{must}; {where}: capacity for {short.free}"
     asked, free = readable(short.resource, short.asked), readable(short.resource, short.free)
-    return f"they ask for {asked} {short.resource}; {where}: {free} free"
+    return f"they request {asked} {short.resource}; {where}: {free} free"
 
 
 def _stages(answer: Drain) -> list[RenderableType]:

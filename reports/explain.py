@@ -29,7 +29,7 @@ def explain_report(document: Mapping[str, Any], view: View = EVERYTHING) -> Rend
 
 def _headline(document: Mapping[str, Any], fitting: int, nodes: int) -> list[RenderableType]:
     result, place = document["result"], document["place"]
-    queue = "before all others" if place is None else f"place {place} of {document['queue']} in the queue"
+    queue = "before all others" if place is None else f"position {place} of {document['queue']} in the queue"
     about = f"priority {document['priority']}"
     if result not in ("gated", "untried"):
         about += f", {queue}"
@@ -59,9 +59,9 @@ def _verdict(document: Mapping[str, Any]) -> str:
         case "nominated":
             return f"can go to {document['node']} after evictions{_chosen_victims(document)}"
         case "gated":
-            return "waits for its gates"
+            return "is blocked by scheduling gates"
         case "untried":
-            return "is not tried"
+            return "is not attempted"
         case _ if "podGroup" in document:
             return f"is not placed with its group {document['podGroup']}"
         case _:
@@ -85,7 +85,7 @@ def _taken(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableTyp
         )
         for node in nodes
     ]
-    columns = ("node", *view.about_node, *(("score", "made of") if scored else ()), "")
+    columns = ("node", *view.about_node, *(("score", "score breakdown") if scored else ()), "")
     numbers = (columns.index("score"),) if scored else ()
     return section("Feasible nodes, best first", columns, rows, numbers, "nodes")
 
@@ -139,4 +139,4 @@ def _victims(preemption: Mapping[str, Any]) -> str:
     names = listed((victim["pod"] for victim in preemption["victims"]), 4)
     broken = preemption["violations"]
     beyond = f" ({count(broken, 'budget violation')})" if broken else ""
-    return f"{names} would go{beyond}"
+    return f"{names} would be evicted{beyond}"

@@ -95,7 +95,7 @@ def _figure(
         lacks = {
             UTILISATION: "needs a plan and its --instance",
             TIMELINE: "needs a simulation and its --log",
-            PROGRESS: "needs a plan whose search had something to find (stats.progress)",
+            PROGRESS: "needs a plan with recorded search progress (stats.progress)",
         }
         raise KubestowError(f"--figure {wanted}: {lacks.get(wanted, 'is not of a simulation')}")
     return offers[wanted]()
@@ -115,7 +115,7 @@ def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
             fullest_first = sorted(shares.tolist(), reverse=True)
             axes.stairs(fullest_first, color=_COLOURS.get(name), label=name, linewidth=1.5, baseline=None)
         axes.set_title(cluster.resources[r])
-        axes.set_xlabel("nodes, the fullest first")
+        axes.set_xlabel("nodes, fullest first")
         axes.set_ylabel("requested / allocatable")
         axes.set_ylim(0, 1.05)
         axes.xaxis.set_major_locator(_whole_numbers())
@@ -178,7 +178,7 @@ def gaps(study: Study) -> Figure:
     figure = empty(width=6.5, height=1.0 + 0.3 * max(1, len(rows)))
     axes = figure.add_subplot()
     if not rows:
-        axes.set_title("The schedulers differ in no instance")
+        axes.set_title("The schedulers agree on every instance")
         axes.set_axis_off()
         return figure
     for by, name in ((-0.2, "optimal"), (0.2, "greedy")):
@@ -186,7 +186,7 @@ def gaps(study: Study) -> Figure:
         axes.barh([k + by for k in range(len(rows))], values, 0.4, color=_COLOURS[name], label=name)
     axes.set_yticks(range(len(rows)), [f"{instance}\n{tier.name}" for instance, tier in rows], fontsize=7)
     axes.invert_yaxis()
-    axes.set_xlabel("distance from the bound")
+    axes.set_xlabel("gap to the bound")
     axes.legend(frameon=False)
     return figure
 
@@ -221,7 +221,7 @@ def front(found: Rebalance) -> Figure:
     if bounds:
         marks = [most for most, _ in bounds], [bound for _, bound in bounds]
         axes.scatter(*marks, marker="_", s=160, color="black", label="bound")
-    axes.set_xlabel("moves, at most")
+    axes.set_xlabel("move limit")
     axes.set_ylabel(points[0].tiers[0].name if points else "")
     axes.xaxis.set_major_locator(_whole_numbers())
     axes.yaxis.set_major_locator(_whole_numbers())

@@ -22,7 +22,7 @@ def fit_report(found: Fit) -> RenderableType:
     if found.rejected:
         lines.append(Text(f"  admission rejects the next copy: {found.rejected}"))
     if found.evict and found.limits is not None:
-        lines.append(Text(f"  limits of both: {limited(found.limits)}"))
+        lines.append(Text(f"  eviction limits: {limited(found.limits)}"))
     return Group(
         *lines,
         *_nodes(found),
@@ -44,7 +44,7 @@ def _number(fitting: Fitting) -> str:
 def _proof(found: Fit) -> str:
     best = found.optimal
     if found.enough:
-        return ", as many as were asked for"
+        return ", as many as requested"
     if best.proven:
         return ", proven"
     return ", not proven" if best.bound is None else f", not proven: at most {best.bound}"
@@ -55,7 +55,7 @@ def _nodes(found: Fit) -> list[RenderableType]:
     best, greedy = ({n.node: n.pods for n in each.nodes} for each in (found.optimal, found.greedy))
     nodes = sorted(best.keys() | greedy.keys())
     rows = [(name, str(best.get(name, 0)), str(greedy.get(name, 0))) for name in nodes]
-    return section("Pods of copies on each node", ("node", "most", "greedy"), rows, (1, 2), "nodes")
+    return section("New pods per node", ("node", "most", "greedy"), rows, (1, 2), "nodes")
 
 
 def _evictions(best: Fitting) -> list[RenderableType]:

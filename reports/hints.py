@@ -46,7 +46,7 @@ def hints_report(judged: Sequence[tuple[HintCase, Verdict]], view: View = EVERYT
 def _change(case: HintCase) -> str:
     item = case.new if case.new is not None else case.old
     if item is None:
-        return "an object of a kind that nobody watches"
+        return "an object of a kind that the scheduler does not watch"
     verb = "comes" if case.old is None else "goes" if case.new is None else "changes"
     return f"{_named(item)} {verb}"
 

@@ -27,7 +27,7 @@ def save(path: str, make: Callable[[], Figure]) -> None:
         For another ending, without matplotlib, and where the file cannot be written.
     """
     if not path.lower().endswith(_FORMATS):
-        raise KubestowError(f"{path}: the name of a figure ends with {', '.join(_FORMATS[:-1])} or .pdf")
+        raise KubestowError(f"{path}: the file name must end in {', '.join(_FORMATS[:-1])} or .pdf")
     try:
         import matplotlib  # noqa: F401 - what needs it says so before anything is computed
     except ImportError:

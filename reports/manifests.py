@@ -66,11 +66,11 @@ def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         there = {entry.name for entry in folder.iterdir()}
     except OSError as error:
-        raise KubestowError(f"{folder}: cannot be a folder for files: {error.strerror}") from None
+        raise KubestowError(f"{folder}: cannot be used as a folder: {error.strerror}") from None
     if others := sorted(there - set(names)):
-        raise KubestowError(f"{folder}: has {others[0]}, which is none of the files to be written")
+        raise KubestowError(f"{folder}: contains the unrelated file {others[0]}; choose another folder")
     if there and not force:
-        raise KubestowError(f"{folder}: has {min(there)} already; --force overwrites it")
+        raise KubestowError(f"{folder}: already contains {min(there)}; --force overwrites it")
 
 
 def _heard(objects: Iterable[Mapping[str, Any]], watch: ProgressListener) -> Iterable[Mapping[str, Any]]:

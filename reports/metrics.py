@@ -27,33 +27,31 @@ class _Kind(NamedTuple):
 
 
 GAUGES: Final[Mapping[str, _Kind]] = {
-    "kubestow_pods_pending": _Kind("Pods that wait in the active queue"),
+    "kubestow_pods_pending": _Kind("Pending pods in the active queue"),
     "kubestow_pods_placed": _Kind("Pending pods that the round places", "scheduler"),
     "kubestow_pods_admitted_by_moves": _Kind("Further pending pods that moving running pods would admit"),
     "kubestow_evictions": _Kind("Pods that the round evicts", "scheduler"),
     "kubestow_budget_violations": _Kind("Evicted pods that violate a disruption budget", "scheduler"),
-    "kubestow_needless_evictions": _Kind("Evictions of the greedy round beyond those of the best one"),
-    "kubestow_needless_budget_violations": _Kind(
-        "Budget violations of the greedy round beyond those of the best one"
-    ),
-    "kubestow_round_proven": _Kind("Whether every tier of the best round is proven"),
-    "kubestow_tier_gap": _Kind("Distance of a tier's bound from its value, 0 where it is proven", "tier"),
+    "kubestow_needless_evictions": _Kind("Evictions by greedy in excess of the best plan's"),
+    "kubestow_needless_budget_violations": _Kind("Budget violations by greedy in excess of the best plan's"),
+    "kubestow_round_proven": _Kind("Whether every tier of the best plan is proven optimal"),
+    "kubestow_tier_gap": _Kind("Gap between a tier's value and its bound, 0 if proven optimal", "tier"),
     "kubestow_fragmentation_ratio": _Kind(
-        "Share of what is free that pods of the workload cannot use", "resource"
+        "Fraction of free capacity that the workload's pods cannot use", "resource"
     ),
-    "kubestow_nodes_free": _Kind("Nodes without pods, but for terminating ones, DaemonSets' and mirrors"),
+    "kubestow_nodes_free": _Kind("Nodes that run only terminating, DaemonSet or mirror pods, or none"),
     "kubestow_nodes_freeable_by_greedy": _Kind(
-        "Further nodes that moving pods by first fit empties, within filters and disruption budgets; "
-        "more may be possible"
+        "Lower bound on additional nodes that moves can empty, by first fit within filters and "
+        "disruption budgets"
     ),
     "kubestow_nodes_freeable_at_most": _Kind(
-        "Further nodes that moving pods can empty at most, by sums of requests"
+        "Upper bound on additional nodes that moves can empty, from total requests"
     ),
-    "kubestow_round_duration_seconds": _Kind("How long reading and solving the last round took"),
+    "kubestow_round_duration_seconds": _Kind("Time taken to load and solve the last round"),
     "kubestow_last_success_timestamp_seconds": _Kind("When a round was last solved"),
 }
 COUNTERS: Final[Mapping[str, str]] = {
-    "kubestow_rounds_total": "Rounds that were begun",
+    "kubestow_rounds_total": "Rounds started",
     "kubestow_round_errors_total": "Rounds that could not be read or solved",
 }
 

@@ -13,8 +13,8 @@ from .view import EVERYTHING, View
 from .words import count, listed, reason
 
 INADMISSIBLE: Final = (
-    "not admissible: an eviction was wasted, a pod was evicted that this round had bound, or a group that is "
-    "evicted whole lost only some of its pods"
+    "not admissible: it wastes an eviction, evicts a pod bound in this round, or evicts part of a "
+    "group that must be evicted as a whole"
 )
 
 
@@ -156,7 +156,7 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         if not (view.shows(eviction.pod) or (preemptor and view.shows(preemptor))):
             continue
         about, zone = view.of_pod(eviction.pod), view.of_node(eviction.node)
-        beneficiary = preemptor or "nobody (wasted)"
+        beneficiary = preemptor or "none (wasted)"
         red = Text(violates, style="red")
         row: tuple[RenderableType, ...] = (eviction.pod, *about, eviction.node, *zone, beneficiary, red)
         rows.append(row)

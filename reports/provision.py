@@ -28,7 +28,7 @@ def provision_report(found: Provision) -> RenderableType:
 def _headline(found: Provision) -> str:
     purchase = found.purchase
     bought = count(purchase.nodes, "node") if purchase.nodes else "nothing"
-    limit = "" if found.max_price is None else f" of {money(found.max_price)} that may be spent"
+    limit = "" if found.max_price is None else f" of at most {money(found.max_price)}"
     placed = f"{count(purchase.scheduled, 'waiting pod')} placed, {len(found.waiting)} left"
     return f"{bought} for {money(purchase.price)}{limit}: {placed}, {proof_of(found.tiers)}"
 

@@ -76,9 +76,9 @@ def _step(step: Mapping[str, Any]) -> Text:
         return Text(f"{item['kind']} {_short(_key(item))}: {events}")
     if operation == "pop":
         if step["poppedFrom"] == "nothing":
-            return Text("pop: nothing to do", style="dim")
+            return Text("pop: no pod is ready", style="dim")
         early = step["poppedFrom"] == "backoff"
-        return Text(f"pop {_short(step['popped'])}" + (", before its backoff is over" if early else ""))
+        return Text(f"pop {_short(step['popped'])}" + (", before its backoff expires" if early else ""))
     if operation == "fail":
         return Text(f"{pod} fails: {_rejectors(step)}", style="red")
     if operation == "bound":

@@ -25,7 +25,7 @@ _ORDER = (
 _WORDS = {
     "contradiction": "in contradiction",
     "missing": "missing",
-    "incomplete": "known with other tiers",
+    "incomplete": "recorded with different tiers",
     "dropped": "no longer in the suite",
     "tighter": "with a tighter bound",
     "equal": "as best known",
@@ -38,7 +38,7 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     A wide one has a line for every tier.
     """
     rows = [row for item in result.instances for row in _rows(item, wide)]
-    columns = ("instance", "scheduler", "", "tier", "best known", "now", "bound known", "bound now")
+    columns = ("instance", "scheduler", "", "tier", "best known", "now", "recorded bound", "bound now")
     parts = [
         Text(conclusion(result), style="bold"),
         *section("Rounds" if wide else "Differences", columns, rows, range(4, 8), "tiers", len(rows)),
@@ -77,7 +77,7 @@ def failures(result: Regression) -> str:
     told = [f"{verdicts[word]} {_WORDS.get(word, word)}" for word in _ORDER if verdicts[word]]
     timing = result.timing
     if timing is not None and timing.slower:
-        told.append(f"slower than {timing.max_ratio:g} times: {', '.join(timing.slower)}")
+        told.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")
     if timing is not None and any(item.error for item in timing.instances):
         told.append("not timed: " + ", ".join(item.instance or "" for item in timing.instances if item.error))
     return "; ".join(told)
@@ -125,5 +125,5 @@ def _timing(timing: Timing) -> list[RenderableType]:
         remark = item.error or ("slower" if name in timing.slower else "")
         cells = (item.seconds, item.other_seconds, item.ratio)
         rows.append((name, *("" if cell is None else f"{cell:.2f}" for cell in cells), remark))
-    title = f"CPU seconds, medians of {timing.repeats} runs in turns"
+    title = f"CPU seconds, medians of {timing.repeats} alternating runs"
     return section(title, columns, rows, range(1, 4), "instances", len(rows))

@@ -104,7 +104,7 @@ class Section:
         shown, hidden = cut(frequent, most - alone)
         grouped = [(self._example(names), *cells) for cells, names in shown]
         total = sum(len(names) for names in kinds.values())
-        beyond = f", {hidden} kinds of them left out" if hidden else ""
+        beyond = f", {hidden} kinds omitted" if hidden else ""
         last = f"{count(total, self._noun)} grouped by kind{beyond} ({_EVERY_ROW})"
         return [*self.rows[:alone], *grouped], last
 

@@ -16,7 +16,7 @@ _BETWEEN: Final = {True: 0.5, False: 10.0}
 _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("pods created", lambda run: run["pods"]["created"]),
     ("pods scheduled", lambda run: run["pods"]["scheduled"]),
-    ("pods waiting at the end", lambda run: run["pods"]["waiting"]),
+    ("pods pending at the end", lambda run: run["pods"]["waiting"]),
     ("time to schedule, p50", lambda run: _seconds(run["timeToSchedule"]["p50"])),
     ("time to schedule, p99", lambda run: _seconds(run["timeToSchedule"]["p99"])),
     ("attempts", lambda run: run["attempts"]["total"]),
@@ -25,8 +25,8 @@ _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("budget violations", lambda run: run["violations"]),
     ("fallbacks", lambda run: run["fallbacks"]),
     ("node-hours", lambda run: f"{run['nodeHours']:.2f}"),
-    ("hints asked", lambda run: run["hints"]["asked"]),
-    ("hints that said Queue", lambda run: run["hints"]["queue"]),
+    ("hints evaluated", lambda run: run["hints"]["asked"]),
+    ("hints that returned Queue", lambda run: run["hints"]["queue"]),
 )
 
 

@@ -49,9 +49,9 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
 def _all(report: StudyReport) -> Mapping[str, tuple[Callable[[StudyReport], Figure], bool, str]]:
     behind = any(gap.largest for gap in report.gaps)
     return {
-        "survival": (survival, bool(report.survival), "the optimal scheduler has no run that is done"),
+        "survival": (survival, bool(report.survival), "the optimal scheduler has no completed run"),
         "profiles": (profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
-        "gaps": (gaps, behind, "greedy is behind in no tier"),
+        "gaps": (gaps, behind, "greedy is not behind in any tier"),
     }
 
 

@@ -18,7 +18,7 @@ def session_report(session: StudySession) -> RenderableType:
     done = session.before + session.now
     parts = [f"{done} of {count(session.total, 'run')} done"]
     if session.before:
-        parts.append(f"{session.before} of them before")
+        parts.append(f"{session.before} of them earlier")
     if session.failed:
         parts.append(f"{session.failed} failed")
     return Group(

@@ -90,7 +90,7 @@ def line(study: Pace, run: Run, solved: Solved) -> str:
 def pace(study: Pace) -> str:
     """Return rate and time left, as far as they are known."""
     if study.rate is None or study.left is None:
-        return "no run is done yet"
+        return "no run has finished yet"
     often = f"{study.rate:.1f} runs/s" if study.rate >= 1 else f"{60 * study.rate:.1f} runs/min"
     return f"{often}, {duration(study.left)} left"
 

@@ -40,7 +40,7 @@ def conclusion(report: StudyReport) -> str:
     if report.failed:
         words += f", {len(report.failed)} failed"
     if report.beside:
-        words += f"; {report.beside} more in the folder are not part of the study as it is now"
+        words += f"; {report.beside} more in the folder are no longer part of the study"
     return words
 
 
@@ -87,7 +87,7 @@ def _shares(report: StudyReport, scheduler: str) -> Table:
         ("variant", "family", "n", "optimal", "behind", "unknown", "no plan", "share optimal"),
         rows,
         2,
-        "unknown: equal to a plan that is not proven; no plan: inadmissible outcomes, which are not in n",
+        "unknown: equal to an unproven plan; no plan: inadmissible outcomes, excluded from n",
     )
 
 
@@ -122,7 +122,7 @@ def _gaps(report: StudyReport, scheduler: str) -> Table:
         ("variant", "family", "tier", "n", "mean gap", level, "largest", "not proven"),
         rows,
         3,
-        f"n: instances that agree in all tiers above; {how}; {left_out} without a gap left out",
+        f"n: instances that agree in all higher tiers; {how}; {left_out} without a gap excluded",
     )
 
 
@@ -142,11 +142,11 @@ def _contests(report: StudyReport) -> Table:
         for contest in report.contests
     ]
     return Table(
-        "Variants against each other",
+        "Pairwise comparison of variants",
         ("variant", "against", "scheduler", "n", "wins", "ties", "losses", "other tiers", "p"),
         rows,
         3,
-        "p: two-sided sign test over instances that are decided, not corrected for several comparisons",
+        "p: two-sided sign test over decided instances, not corrected for multiple comparisons",
     )
 
 
@@ -168,7 +168,7 @@ def _survival(report: StudyReport) -> Table:
     ]
     return Table(
         "Time to proof",
-        ("variant", "n", "proven", "median", "last proof", "without proof then"),
+        ("variant", "n", "proven", "median", "last proof", "still unproven"),
         rows,
         1,
         "Kaplan-Meier; a run without a proof is censored when it ends",
@@ -197,4 +197,4 @@ def _profiles(report: StudyReport) -> Table:
 
 def _failed(report: StudyReport) -> Table:
     rows = [(run.instance, run.scheduler, run.variant, run.error) for run in report.failed]
-    return Table("Runs that failed", ("instance", "scheduler", "variant", "reason"), rows, 4)
+    return Table("Failed runs", ("instance", "scheduler", "variant", "reason"), rows, 4)

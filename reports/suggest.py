@@ -20,7 +20,9 @@ _STYLES = {"placed": "green", "suggestions": "yellow"}
 def suggest_report(document: SuggestDocument) -> RenderableType:
     """Return the report: for each pod or group the steps, what becomes of it, and the commands."""
     if not document.answers:
-        text = "no pod is left out" + ("" if document.status == "OPTIMAL" else " by the best plan found")
+        text = "no pod is left unscheduled" + (
+            "" if document.status == "OPTIMAL" else " by the best plan found"
+        )
         return Text.assemble((f"{document.instance}: ", "bold"), text)
     parts: list[RenderableType] = []
     for number, answer in enumerate(document.answers):
@@ -51,13 +53,13 @@ def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableTy
 def _verdict(answer: Suggestions) -> str:
     match answer.answer:
         case "placed":
-            return "runs in a best round as it is"
+            return "runs in an optimal plan without any change"
         case "suggestions":
             return f"would {'run' if answer.subject.startswith('Pod ') else 'start'} after a change"
         case "nothing":
-            return "waits, and nothing in the menu helps"
+            return "stays pending; no available change helps"
         case "open":
-            return "waits; time ran out before a change was found that helps"
+            return "stays pending; time ran out before a helpful change was found"
 
 
 def _table(answer: Suggestions) -> list[RenderableType]:
@@ -82,18 +84,18 @@ def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
     if suggestion.evicted:
         parts.append(f"{listed(suggestion.evicted, 3)} would be evicted")
     if suggestion.left_out:
-        parts.append(f"{listed(suggestion.left_out, 3)} would be left out")
+        parts.append(f"{listed(suggestion.left_out, 3)} would be left unscheduled")
     if not suggestion.cheapest:
-        parts.append("there may be something cheaper: time ran out")
+        parts.append("a cheaper change may exist: time ran out")
     if not suggestion.proven:
-        parts.append("that the plan is a best one is not proven")
+        parts.append("the plan is not proven optimal")
     lines: list[RenderableType] = [Text(f"\n{number}: {'; '.join(parts)}", "bold")]
     lines += [Text(f"  {line}", no_wrap=True, overflow="ignore") for line in suggestion.kubectl]
     return lines
 
 
 def _proof(document: SuggestDocument, answer: Suggestions) -> str:
-    menu = f"The menu has {count(answer.menu, 'step')}."
+    menu = f"The search considered {count(answer.menu, 'step')}."
     if answer.answer == "nothing":
         return f"It is proven that no set of steps helps. {menu}"
     if not answer.suggestions:

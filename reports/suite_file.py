@@ -15,10 +15,11 @@ if TYPE_CHECKING:
 
     from ..models.inputs.suite import KnownInstance, KnownTier
 
-_HEADING: Final = """\
-# The best that is known of each round: written by `kubestow regress`, compared by `kubestow regress check`.
-# A bound holds given the values of the tiers above it; `by` is the version that first reached or proved it.
-"""
+_HEADING: Final = (
+    "# Best-known values of each round: written by `kubestow regress`, compared by `kubestow regress "
+    "check`.\n# A bound holds given the values of the tiers above it; `by` is the version that first "
+    "reached or proved it.\n"
+)
 
 
 def suite_text(document: Mapping[str, Any]) -> str:

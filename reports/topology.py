@@ -46,10 +46,10 @@ _LETTERS: Final = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 MEMBER: Final = "A"
 OLD_MEMBER: Final = "a"
 _MEANINGS: Final = {
-    MEMBER: "member placed now",
-    OLD_MEMBER: "member that ran before",
-    NEW: "other pod placed now",
-    OLD: "other pod that ran before",
+    MEMBER: "newly placed member",
+    OLD_MEMBER: "running member",
+    NEW: "other newly placed pod",
+    OLD: "other running pod",
     GONE: "evicted pod",
     FREE: "free device",
     SPENT: "device whose counters are used up",
@@ -245,7 +245,7 @@ def _rows(topology: Topology, signs: _Signs) -> list[RenderableType]:
                 _counted(pods),
             )
         )
-    columns = ("domain", "nodes", "requested", "devices taken", "pods")
+    columns = ("domain", "nodes", "requested", "devices allocated", "pods")
     return section(_title(topology), columns, rows, (1,), "domains")
 
 

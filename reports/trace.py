@@ -48,7 +48,7 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             "cycles",
             kinds=kinds,
         ),
-        *section("Cycles of groups", GROUP_COLUMNS, list(group_rows(document, view)), (1,), "groups"),
+        *section("Pod group cycles", GROUP_COLUMNS, list(group_rows(document, view)), (1,), "groups"),
     )
 
 

@@ -40,7 +40,7 @@ def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
 def what_changes(upgrade: Upgrade) -> str:
     """Return the sentence that a reader should remember of this upgrade."""
     if not upgrade.pods:
-        return "The upgrade changes nothing here: every pod is treated alike."
+        return "The upgrade changes nothing here: every pod has the same outcome."
     numbers = Counter(pod.change for pod in upgrade.pods)
     told = [
         f"{count(numbers[change], 'pod')} would {verb}"

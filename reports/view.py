@@ -81,7 +81,11 @@ class View:
     @property
     def remark(self) -> list[RenderableType]:
         """The line that says that there are rows of some pods only, while counts are of all."""
-        return [Text(f"(rows of pods {self.filter}; counts are of all)", style="dim")] if self.filter else []
+        return (
+            [Text(f"(showing pods {self.filter}; totals include all pods)", style="dim")]
+            if self.filter
+            else []
+        )
 
     # -- what stands beside a name in wide tables; nothing in others --
 

@@ -71,22 +71,22 @@ def _verdict(document: Mapping[str, Any]) -> str:
     match document["answer"]:
         case "placed":
             nodes = sorted(set(document["placed"].values()))
-            where = "the best round" if document["status"] == "OPTIMAL" else "the best plan that was found"
+            where = "the optimal plan" if document["status"] == "OPTIMAL" else "the best plan found"
             return f"{'starts' if group else 'runs'} in {where}, on {listed(nodes, 4)}"
         case "atACost":
             if document["status"] == "OPTIMAL" or (document["tier"] or {}).get("certain"):
-                return f"can {'start' if group else 'run'}, but others pay for it"
-            return f"can {'start' if group else 'run'}; whether others pay for it is not proven"
+                return f"can {'start' if group else 'run'}, but at a cost to other pods"
+            return f"can {'start' if group else 'run'}; the cost to other pods is not proven"
         case "placeable":
             return f"can {'start' if group else 'run'}"
         case "impossible":
-            return f"cannot {'start' if group else 'run'} by any plan"
+            return f"cannot {'start' if group else 'run'} in any plan"
         case _:
             if document.get("beside"):
                 return (
                     "does not fit with the running pods; whether other pending pods could help is undecided"
                 )
-            return "waits; time ran out before it was proven why"
+            return "is pending; time ran out before the cause was proven"
 
 
 # -- placed --
@@ -95,12 +95,12 @@ def _verdict(document: Mapping[str, Any]) -> str:
 def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
     lines: list[RenderableType] = []
     if document["victims"]:
-        lines.append(Text(f"{listed(document['victims'])} would go for it."))
+        lines.append(Text(f"{listed(document['victims'])} would be evicted for it."))
     missed = [pod for pod, node in document["greedy"].items() if node is None]
     if not missed:
-        lines.append(Text("kube-scheduler's own order places it, too."))
+        lines.append(Text("kube-scheduler also places it."))
     else:
-        lines.append(Text(f"kube-scheduler's own order leaves out {listed(missed)}."))
+        lines.append(Text(f"kube-scheduler does not place {listed(missed)}."))
     lines += [Text(f"  {message}") for message in dict.fromkeys(document["greedyMessages"].values())]
     return lines
 
@@ -121,7 +121,7 @@ def _paying(document: Mapping[str, Any]) -> str:
     left, evicted = document["leftOut"], document["evicted"]
     paying = []
     if left:
-        paying.append(f"{listed(left)} would be left out")
+        paying.append(f"{listed(left)} would be left unscheduled")
     if evicted:
         paying.append(f"{listed(evicted)} would be evicted")
     return f"{', and '.join(paying) or 'Others would move'}."
@@ -132,12 +132,12 @@ def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
     if tier is None and status == "OPTIMAL":
         return "No tier gets worse: an equally good plan places it instead."
     if tier is None:
-        return "No tier of the best plan that was found gets worse; time ran out before that was proven best."
+        return "No tier of the best plan found gets worse; time ran out before that plan was proven optimal."
     name, best, with_it = tier["name"], tier["best"], tier["with"]
     if tier["proven"]:
         return f"{name}: {best} at best, {with_it} with it."
     bound = "" if tier["withBound"] is None else f" (bound {tier['withBound']})"
-    some = "; that it costs something is proven" if tier["certain"] else ""
+    some = "; a nonzero cost is proven" if tier["certain"] else ""
     return f"{name}: {best} in the best plan found, {with_it} with it{bound}: time ran out{some}."
 
 
@@ -149,7 +149,7 @@ def place_found(document: Mapping[str, Any]) -> str:
 def _place(document: Mapping[str, Any]) -> str:
     nodes = sorted(set(document["placed"].values()))
     evicted = f", {listed(document['evicted'], 3)} evicted" if document["evicted"] else ""
-    return f"a plan has it on {listed(nodes, 4)}{evicted}"
+    return f"a plan places it on {listed(nodes, 4)}{evicted}"
 
 
 # -- impossible --
@@ -158,7 +158,7 @@ def _place(document: Mapping[str, Any]) -> str:
 def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
     core = document.get("core", [])
     if not core:
-        return [Text("No rule that can be lifted keeps it: see `kubestow explain` without --why.")]
+        return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_headline(document), "bold")]
     rows = [(row["text"], row["object"], _without(row)) for row in core]
     title = "Blocking rules; lifting any one lets it run"
@@ -167,7 +167,7 @@ def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
     parts = section(title, _RULES, rows, (), "rules")
     every = [core, *(other["core"] for other in document.get("otherCores", ()))]
     if any(row["without"]["others"] == "lifted" for rows in every for row in rows):
-        parts.append(Text("  * if the rules that are not named here are lifted, too", "dim"))
+        parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
     for row in core:
         if "counts" in row:
             parts += _counts(row["counts"])
@@ -190,9 +190,13 @@ def _without(row: Mapping[str, Any]) -> str:
     placed, evicted = row["without"]["placed"], row["without"]["evicted"]
     nodes = sorted(set(placed.values()))
     if not nodes:
-        return "not known in time"
+        return "undecided at the time limit"
     others = " *" if row["without"]["others"] == "lifted" else ""
-    return f"goes to {listed(nodes, 3)}" + (f", {listed(evicted, 3)} would go" if evicted else "") + others
+    return (
+        f"goes to {listed(nodes, 3)}"
+        + (f", {listed(evicted, 3)} would be evicted" if evicted else "")
+        + others
+    )
 
 
 def _headline(document: Mapping[str, Any]) -> str:
@@ -206,7 +210,7 @@ def _headline(document: Mapping[str, Any]) -> str:
         limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
         if nearest["running"] >= nearest["needed"]:
             return f"The group runs in {where}, which has no capacity{limit} for one more."
-        more = f" beside the {nearest['running']} that run there" if nearest["running"] else ""
+        more = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
         return (
             f"{nearest['needed']} pods must start together; the nearest, {where}, has capacity{limit} for "
             f"{nearest['room']}{more}: {nearest['short']} short."
@@ -241,7 +245,7 @@ def _sum(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
         free = max(parse_quantity(row["free"]) for row in mine)
         most, wanted = (_amount(resource, value) for value in (free, parse_quantity(mine[0]["wanted"])))
         nodes = f"{mine[0]['node']}" if len(mine) == 1 else f"any of {count(len(mine), 'node')}"
-        sentences.append(f"{wanted} {resource} wanted, {most} can ever be free on {nodes}")
+        sentences.append(f"{wanted} {resource} requested, at most {most} can be freed on {nodes}")
     sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _BEARING]
     others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
     rest = [
@@ -303,6 +307,6 @@ def _proof(document: Mapping[str, Any]) -> RenderableType:
     words = {
         "counting": "Proven by counting",
         "countingByDomain": "Proven by counting per domain",
-        "search": "The solver proves it",
+        "search": "Proven by the solver",
     }[document["proof"]["kind"]]
     return Text(f"\n{words}; {asked} solved to show that the set is minimal.", "dim")

@@ -278,7 +278,7 @@ class Controllers:
         """Set a workload's replicas, or a Job's parallelism."""
         item = self._world.objects.get(_KINDS[kind], key)
         if item is None:
-            self._world.record.write("Skipped", what=f"scale {kind} {key}: there is none")
+            self._world.record.write("Skipped", what=f"scale {kind} {key}: not found")
             return
         field = "parallelism" if isinstance(item, Job) else "replicas"
         spec: Any = item.spec

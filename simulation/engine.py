@@ -174,7 +174,7 @@ class Simulation:
         model = KINDS[kind]
         found = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None
         if found is None:
-            self.world.record.write("Skipped", what=f"delete {kind} {key}: there is none")
+            self.world.record.write("Skipped", what=f"delete {kind} {key}: not found")
         elif isinstance(found, Pod):
             self.disruptions.delete(found)
         elif isinstance(found, Node):

@@ -269,8 +269,8 @@ class Groups:
         if self._cycles[name] == _MANY:
             kind = "PodGroup" if isinstance(name, GroupName) else "CompositePodGroup"
             self._world.record.note(
-                f"{kind} {name.key} is tried again at once and without backoff, as kube-scheduler does "
-                f"({_MANY} times and more within one second)"
+                f"{kind} {name.key} is retried immediately without backoff, as in kube-scheduler (at "
+                f"least {_MANY} times in one second)"
             )
 
 

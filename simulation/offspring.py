@@ -87,9 +87,7 @@ class Offspring:
             return self.pods(item)
         if self._owned.get(key):
             kind, name = key
-            self._world.record.note(
-                f"{kind} {name} is not in the input: its pods stay, none takes their place"
-            )
+            self._world.record.note(f"{kind} {name} is not in the input: its pods stay, but are not replaced")
         return []
 
     def next_name(self, item: KubeObject) -> str:

@@ -74,7 +74,7 @@ def _families(run: Simulation) -> list[_Family]:
         _Family(
             "scheduler_pending_pods",
             "gauge",
-            "Pods that wait at the end of the run, by queue.",
+            "Pods pending at the end of the run, by queue.",
             [_Sample("", {"queue": name}, number) for name, number in queue.lengths().items()],
         ),
         _Family(
@@ -95,7 +95,7 @@ def _families(run: Simulation) -> list[_Family]:
         _Family(
             "scheduler_queueing_hint_execution_duration_seconds",
             "histogram",
-            "Questions to queueing hints, by plugin, event and verdict.",
+            "Queueing hint evaluations, by plugin, event and verdict.",
             hints,
         ),
         _Family(
@@ -125,7 +125,7 @@ def _families(run: Simulation) -> list[_Family]:
         _Family(
             "kubestow_pod_removals_total",
             "counter",
-            "Calls that remove victims and drained pods, by way and answer.",
+            "Calls that remove victims and drained pods, by method and result.",
             [
                 _Sample("", {"by": way, "code": code}, number)
                 for (way, code), number in sorted(metrics.evictions.items())
@@ -134,13 +134,13 @@ def _families(run: Simulation) -> list[_Family]:
         _Family(
             "kubestow_queueing_hint_evaluations_total",
             "counter",
-            "Hint functions run: pods that a plugin cannot tell apart are asked about once.",
+            "Hint function calls; pods that are equivalent for a plugin share one call.",
             [_Sample("", {}, counts.evaluations)],
         ),
         _Family(
             "kubestow_node_hours",
             "gauge",
-            "Hours of all nodes together.",
+            "Total node hours.",
             [_Sample("", {}, round(record.node_hours, 6))],
         ),
     ]

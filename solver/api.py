@@ -151,7 +151,7 @@ def load_solver() -> None:
 
 
 #: The phase in which a plan is put in words, before it is replayed.
-WORDS: Final = "putting the plan in words: pods"
+WORDS: Final = "building the plan: pods"
 
 # The most of the time limit that is kept back for words and replay.
 _MOST_RESERVED: Final = 0.5

@@ -37,7 +37,7 @@ def registered(extension: Extension) -> Iterator[None]:
     """Register a plugin for the duration of a block; raise ValueError if its name is taken."""
     name = extension.entry.name
     if name in PLUGINS:
-        raise ValueError(f"there is a plugin {name} already")
+        raise ValueError(f"a plugin named {name} is already registered")
     PLUGINS[name], FACTORIES[name] = extension.entry, extension.plugin
     ACTIVE.append(extension)
     if extension.family is not None:

@@ -72,12 +72,12 @@ def locked(folder: Path) -> Iterator[None]:
     try:
         import fcntl
     except ImportError:
-        raise KubestowError("--into needs a system with POSIX locks of files") from None
+        raise KubestowError("--into requires POSIX file locks") from None
     with (folder / LOCK).open("a") as file:
         try:
             fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise KubestowError(f"{folder}: another process writes this study now") from None
+            raise KubestowError(f"{folder}: another process is writing this study") from None
         except OSError as error:
             raise KubestowError(f"{folder}: cannot be locked: {error.strerror}") from None
         yield

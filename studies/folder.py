@@ -189,7 +189,7 @@ def writing(
     try:
         (place / _RUNS).mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise KubestowError(f"{path}: cannot be a study's folder: {error.strerror}") from None
+        raise KubestowError(f"{path}: cannot be used as a study folder: {error.strerror}") from None
     with locked(place):
         sweep(place)
         sweep(place / _RUNS)
@@ -231,7 +231,9 @@ def _manifest(path: Path) -> dict[str, Any] | None:
     except orjson.JSONDecodeError as error:
         raise InputError(str(file), "", "", f"is not JSON: {error}") from None
     if not isinstance(found, dict) or found.get("layout") != _LAYOUT:
-        raise InputError(str(file), "", "layout", f"must be {_LAYOUT}: is this a folder of kubestow's?")
+        raise InputError(
+            str(file), "", "layout", f"must be {_LAYOUT}; check that kubestow created this folder"
+        )
     return found
 
 
@@ -239,7 +241,7 @@ def _refuse_others(place: Path) -> None:
     strange = [entry.name for entry in _entries(place) if entry.name not in (LOCK, _RUNS)]
     strange += [f"{_RUNS}/{entry.name}" for entry in _entries(place / _RUNS)]
     if strange:
-        raise KubestowError(f"{place}: holds {min(strange)} and no study; a new study takes a new folder")
+        raise KubestowError(f"{place}: contains {min(strange)} but no study; use a new folder")
 
 
 def _entries(folder: Path) -> Iterable[Path]:
@@ -248,12 +250,12 @@ def _entries(folder: Path) -> Iterable[Path]:
 
 def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, versions: Mapping[str, str]) -> None:
     if known["rows"] != form:
-        raise KubestowError(f"{place}: was begun with --rows {known['rows']}")
+        raise KubestowError(f"{place}: was started with --rows {known['rows']}")
     for name, version in versions.items():
         if known["versions"].get(name) != version:
             was = f"{name} {known['versions'].get(name)}"
             raise KubestowError(
-                f"{place}: was begun with {was}, this is {version}; --resume continues it with both"
+                f"{place}: was started with {was}, this is {version}; --resume continues it with both"
             )
 
 

@@ -42,7 +42,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
         place, words = first_fault(error)
         fault = error.errors(include_url=False)[0]
         if fault["type"] == "extra_forbidden":
-            words = f"unknown field; known are {', '.join(_known(fault['loc'][:-1]))}"
+            words = f"unknown field; choose from {', '.join(_known(fault['loc'][:-1]))}"
         raise InputError(file, "", place, words) from None
 
 

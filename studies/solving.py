@@ -50,7 +50,7 @@ def _loaded(run: Run) -> tuple[Snapshot, str]:
     instance, variant = run.instance, run.conditions.variant
     snapshot, digest = instance.origin.load(instance.name, FeatureGates.parse(variant.feature_gates))
     if instance.digest and digest != instance.digest:
-        raise KubestowError(f"{instance.name}: has changed since the study was begun; begin it again")
+        raise KubestowError(f"{instance.name}: has changed since the study started; start it again")
     limits = EvictionLimits(variant.max_evictions, variant.max_violations)
     snapshot = replace(snapshot, limits=limits)
     if "kube_version" in variant.model_fields_set:

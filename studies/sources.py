@@ -44,7 +44,7 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
     names: set[str] = set()
     for instance in found:
         if instance.name in names:
-            raise InputError(file, "", "instances", f"{instance.name} comes twice")
+            raise InputError(file, "", "instances", f"{instance.name} appears twice")
         names.add(instance.name)
     return found
 

@@ -110,8 +110,8 @@ def _times(source: Source, end: int) -> list[int | None]:
             raise KubestowError("every: must be longer than 0s")
         if end // step >= _MOST_ROUNDS:
             raise KubestowError(
-                f"every: {source.every} gives {end // step + 1} rounds of {_seconds(end)}; "
-                f"{_MOST_ROUNDS} is the most"
+                f"every: {source.every} gives {end // step + 1} rounds of {_seconds(end)}; the limit "
+                f"is {_MOST_ROUNDS}"
             )
         return list(range(0, end + 1, step))
     times = [_nanoseconds(each) for each in source.at]

@@ -44,8 +44,8 @@ GUARDED: Final = "node(s) had pods guarded by allowDisruptionByPriorityGreaterTh
 """Why less important pods stay all the same (KEP-4664): the lowest of the guards that are not reached."""
 NEVER: Final = "not eligible due to preemptionPolicy=Never."
 WAITING: Final = "not eligible due to a terminating pod on the nominated node."
-LIMITED: Final = "not made: it would exceed the limits on evictions."
-NO_EVICTIONS: Final = "not made: no pod is to be evicted."
+LIMITED: Final = "skipped: it would exceed the eviction limits."
+NO_EVICTIONS: Final = "skipped: evictions are disabled."
 
 
 @dataclass(slots=True)

@@ -110,11 +110,11 @@ class _ClaimCheck:
             served.setdefault(result.request, []).append(result)
         wanted = dict(self._wanted())
         for name in served.keys() - wanted.keys():
-            yield f"{self._where}: serves {name}, which is no request"
+            yield f"{self._where}: has a result for the unknown request {name}"
         for request in self._item.claim.requests:
             times = sum(parent == request.name and name in served for name, (parent, _) in wanted.items())
             if times != 1:
-                yield f"{self._where}: request {request.name} is served {times} times, not once"
+                yield f"{self._where}: request {request.name} is allocated {times} times, not once"
         for name, (_, want) in wanted.items():
             if name in served:
                 yield from self._of_want(f"{self._where}: {name}", want, served[name])
@@ -145,16 +145,16 @@ class _ClaimCheck:
         for result in results:
             served = self._reached.get(result.id)
             if served is None:
-                yield f"{where} has {result.id}, which node {self._item.node} does not reach"
+                yield f"{where} has {result.id}, which node {self._item.node} cannot access"
                 continue
             if result.admin != admin:
                 yield f"{where} has {result.id} with adminAccess {result.admin}, not {admin}"
             if not self._devices.matches(want, served):
-                yield f"{where} has {result.id}, which its selectors do not take"
+                yield f"{where} has {result.id}, which its selectors do not match"
             if not self._devices.tolerated(want, served):
                 yield f"{where} has {result.id}, whose taints it does not tolerate"
             if served.device.consumes_counters and not self._devices.partitions:
-                yield f"{where} has {result.id}, which takes counters"
+                yield f"{where} has {result.id}, which consumes counters"
             yield from sums.of_result(where, want, served, result, shared=self._devices.shared(served.device))
         if want.allocation_mode == "All":
             yield from self._of_all(where, want, results)
@@ -165,10 +165,10 @@ class _ClaimCheck:
         for id_, served in self._reached.items():
             matching = self._devices.matches(want, served) and sums.can_give(want, served)
             if matching and id_ not in chosen and not self._devices.shared(served.device):
-                yield f"{where} lacks {'/'.join(id_)}, and it wants all devices"
+                yield f"{where} lacks {'/'.join(id_)}, although it requests all devices"
         for pool in self._devices.pools(self._nodes[self._item.node]):
             if not pool.complete:
-                yield f"{where} wants all devices, and pool {'/'.join(pool.name)} is incomplete"
+                yield f"{where} requests all devices, but pool {'/'.join(pool.name)} is incomplete"
 
     def _of_constraint(
         self, constraint: api.DeviceConstraint, found: Sequence[tuple[str, str, Served]]
@@ -192,19 +192,19 @@ class _ClaimCheck:
             yield f"{self._where}: devices differ in {name}"
         alike = any(not value or any(value & other for other in values[:k]) for k, value in enumerate(values))
         if constraint.distinct_attribute is not None and alike:
-            yield f"{self._where}: devices are alike in {name}"
+            yield f"{self._where}: devices have the same {name}"
 
     def _of_nodes(self, found: Sequence[Served]) -> Iterator[str]:
         """Find a node from which the devices are said to be reached, and one is not."""
         here = self._item.node
         said = self._reach.selected(self._item.allocation.selector)
         if here not in said:
-            yield f"{self._where}: was allocated for node {here}, which its node selector leaves out"
+            yield f"{self._where}: was allocated for node {here}, which its node selector excludes"
         wrong = {served.id: said - self._from(served) for served in found}
         for name in self._reach.in_order(frozenset().union(*wrong.values())):
             for served in found:
                 if name in wrong[served.id]:
-                    yield f"{self._where}: node {name} is said to reach {'/'.join(served.id)}, and does not"
+                    yield f"{self._where}: node {name} is selected but cannot access {'/'.join(served.id)}"
 
     def _from(self, served: Served) -> frozenset[str]:
         """Return the nodes from which a device is reached once it is allocated here."""

@@ -24,9 +24,12 @@ def can_give(want: Want, served: Served) -> bool:
 def of_result(where: str, want: Want, served: Served, result: Result, *, shared: bool) -> Iterator[str]:
     """Find what is wrong with what one result takes of its device's capacities."""
     if not can_give(want, served):
-        yield f"{where} has {result.id}, which lacks a capacity that is asked for"
+        yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
-        yield f"{where} has {result.id} {'alone' if shared else 'as a share'}, which it is not"
+        yield (
+            f"{where} has {result.id} {'exclusively' if shared else 'as a share'}, contrary to its "
+            "allowMultipleAllocations"
+        )
     if not shared:
         return
     taken = dict(result.taken)
@@ -35,11 +38,11 @@ def of_result(where: str, want: Want, served: Served, result: Result, *, shared:
     for name, capacity in _capacities(served).items():
         amount = taken.get(name)
         if amount is None:
-            yield f"{where} takes nothing of {name} of {result.id}"
+            yield f"{where} consumes no {name} of {result.id}"
         elif amount < wanted.get(name, 0) or not _legal(amount, capacity):
-            yield f"{where} takes {format_quantity(amount)} of {name} of {result.id}: no legal amount"
+            yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id}: not a valid amount"
         elif name not in wanted and amount != _unasked(capacity):
-            yield f"{where} takes {format_quantity(amount)} of {name} of {result.id} without asking for it"
+            yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id} without requesting it"
 
 
 def _legal(amount: Fraction, capacity: api.DeviceCapacity) -> bool:
@@ -110,7 +113,7 @@ def _capacity_faults(served: Served, shares: Sequence[Result]) -> Iterator[str]:
         total = sum((dict(result.taken).get(name, Fraction(0)) for result in shares), Fraction(0))
         if total > capacity.value:
             have, want = format_quantity(capacity.value), format_quantity(total)
-            yield f"device {'/'.join(served.id)}: {want} of {name} are taken, and it has {have}"
+            yield f"device {'/'.join(served.id)}: {want} of {name} consumed, but the capacity is {have}"
 
 
 def _counter_faults(slices: Sequence[api.ResourceSlice], held: set[Id], fresh: set[Id]) -> Iterator[str]:
@@ -138,7 +141,7 @@ def _counter_faults(slices: Sequence[api.ResourceSlice], held: set[Id], fresh: s
     for key in touched:
         if total[key] > value.get(key, Fraction(0)):
             have, want = format_quantity(value.get(key, Fraction(0))), format_quantity(total[key])
-            yield f"counter {'/'.join(key)}: {want} are taken, and it has {have}"
+            yield f"counter {'/'.join(key)}: {want} consumed, but the capacity is {have}"
 
 
 def _full(driver: str, name: str) -> str:

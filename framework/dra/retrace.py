@@ -65,20 +65,20 @@ class _Path:
                 return f"{len(allocation.results)} devices, more than {MOST_RESULTS}"
             unknown = next((r.id for r in allocation.results if r.id not in devices), None)
             if unknown is not None:
-                return f"device {unknown}, which the node does not reach"
+                return f"device {unknown}, which the node cannot access"
             served: dict[str, list[Result]] = {}
             for result in allocation.results:
                 served.setdefault(result.request, []).append(result)
             for request in spec.requests:
                 chosen = [want for want in request.wants if want.result in served]
                 if len(chosen) != 1:
-                    return f"request {request.name} served {len(chosen)} times"
+                    return f"request {request.name} allocated {len(chosen)} times"
                 [want] = chosen
                 fault = self._want(c, want, [(r, devices[r.id]) for r in served[want.result]])
                 if fault:
                     return fault
             if reach_of([devices[r.id] for r in allocation.results], self._name) != allocation.selector:
-                return f"devices that are not those for node {self._name}"
+                return f"devices that are not allocated for node {self._name}"
         return ""
 
     def _want(self, c: int, want: Want, given: Sequence[tuple[Result, Device]]) -> str:
@@ -93,14 +93,14 @@ class _Path:
         taken = {c.device.id for c in candidates(self._view, want.selection) if c.device and not c.refusal}
         for result, device in given:
             if device.id not in taken:
-                return f"device {device.id}, which {want.result} does not take"
+                return f"device {device.id}, which {want.result} does not select"
             amounts = want.taken(device) if device.shared else None
             if result.admin != want.admin or bool(result.share) != device.shared:
-                return f"device {device.id} in another way than {want.result} asks for"
+                return f"device {device.id} in a mode that {want.result} does not request"
             if dict(result.taken) != (amounts or {}):
-                return f"device {device.id} with other amounts than {want.result} takes"
+                return f"device {device.id} with amounts that {want.result} does not request"
             if not self._trial.choose(c, want, device, must=False):
-                return f"device {device.id}, which is not to be had"
+                return f"device {device.id}, which is unavailable"
         return ""
 
     def _devices(self) -> Mapping[DeviceId, Device]:

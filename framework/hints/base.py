@@ -88,7 +88,7 @@ class HintPlugin:
         return ()
 
 
-ALWAYS: Final = QueueingHint(True, "any such event counts")
+ALWAYS: Final = QueueingHint(True, "every event of this type requeues the pod")
 
 
 def ask(function: HintFunction | None, pod: Pod, old: Any, new: Any) -> tuple[QueueingHint, bool]:
@@ -106,7 +106,7 @@ def ask(function: HintFunction | None, pod: Pod, old: Any, new: Any) -> tuple[Qu
     try:
         return function(pod, old, new), False
     except HintError as error:
-        return QueueingHint(True, f"cannot tell: {error}"), True
+        return QueueingHint(True, f"the hint failed: {error}"), True
 
 
 def queue(why: str) -> QueueingHint:

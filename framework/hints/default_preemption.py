@@ -23,4 +23,4 @@ class DefaultPreemption(HintPlugin):
         return (Registration(ClusterEvent(Resource.POD, Action.DELETE), self._after_deletion),)
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:
-        return skip("preemption alone wakes nobody")
+        return skip("preemption alone requeues no pod")

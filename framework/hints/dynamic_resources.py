@@ -54,20 +54,20 @@ class DynamicResources(HintPlugin):
         except ClaimProblem as problem:
             return skip(str(problem))
         if old is not None and old.status.allocation is not None and new.status.allocation is None:
-            return queue("the devices of a claim are free")
+            return queue("a ResourceClaim was deallocated")
         if not any(claim.key == new.key for claim in claims):
-            return skip("no claim of the pod")
+            return skip("the pod does not use the claim")
         if old is None:
-            return queue("one of the pod's claims is there now")
+            return queue("one of the pod's claims was created")
         if old.status == new.status:
-            return skip("the claim's status is as before")
+            return skip("the claim's status is unchanged")
         return queue("the status of one of the pod's claims changed")
 
     def _after_note(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
-            return skip("the claims of another pod")
+            return skip("another pod's claims changed")
         try:
             self._claims.of(new)
         except ClaimProblem as problem:
             return skip(str(problem))
-        return queue("all claims of the pod are there")
+        return queue("all of the pod's claims exist")

@@ -47,25 +47,29 @@ class GangScheduling(HintPlugin):
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         mine = group_name(pod)
         if new is None or mine is None or (name := group_name(new)) is None:
-            return skip("a pod of no group, or of another one")
+            return skip("the added pod is not in the same group")
         if name == mine:
-            return queue("a pod of the same group comes")
+            return queue("a pod was added to the same group")
         unit = self._trees.unit_of(mine)
         if isinstance(unit, TreeName) and self._trees.unit_of(name) == unit:
-            return queue("a pod of the same tree of groups comes")
-        return skip("a pod of no group, or of another one")
+            return queue("a pod was added to the same group hierarchy")
+        return skip("the added pod is not in the same group")
 
     def _after_group_added(self, pod: Pod, old: PodGroup | None, new: PodGroup) -> QueueingHint:
         if _is_of(pod, new):
-            return queue("its group comes")
-        return queue("a group of its tree comes") if self._is_part(pod, new) else skip("another group")
+            return queue("the pod's group was created")
+        return (
+            queue("a group in its hierarchy was created")
+            if self._is_part(pod, new)
+            else skip("another group")
+        )
 
     def _after_tree_grew(
         self, pod: Pod, old: CompositePodGroup | None, new: CompositePodGroup
     ) -> QueueingHint:
         if self._is_part(pod, new):
-            return queue("a group of groups of its tree comes")
-        return skip("a group of groups of another tree")
+            return queue("a composite group in its hierarchy was created")
+        return skip("the composite group is in another hierarchy")
 
     def _after_group_updated(self, pod: Pod, old: PodGroup, new: PodGroup) -> QueueingHint:
         mine = _is_of(pod, new)
@@ -73,9 +77,9 @@ class GangScheduling(HintPlugin):
             return skip("another group")
         before, after = (item.spec.scheduling_policy.gang for item in (old, new))
         if before is None or after is None or (after.min_count or 0) >= (before.min_count or 0):
-            return skip("it does not ask for fewer members")
-        whose = "its group" if mine else "a group of its tree"
-        return queue(f"{whose} asks for fewer members")
+            return skip("minCount did not decrease")
+        whose = "its group" if mine else "a group in its hierarchy"
+        return queue(f"{whose} requires fewer members")
 
     def _is_part(self, pod: Pod, item: PodGroup | CompositePodGroup) -> bool:
         """Whether an object is part of a pod's tree."""

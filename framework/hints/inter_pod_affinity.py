@@ -65,31 +65,31 @@ class InterPodAffinity(HintPlugin):
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         if any(version is not None and not version.spec.node_name for version in (old, new)):
-            return skip("a pod on no node")
+            return skip("the other pod is not assigned to a node")
         affinity, anti_affinity = _sides(pod)
         if new is not None:
             terms = _parse(pod, _required(affinity))
             if _all_match(terms, new) and (old is None or not _all_match(terms, old)):
-                return queue("a pod that all affinity terms select is there now")
+                return queue("a pod now matches all affinity terms")
             if old is None:
-                return skip("the affinity terms do not all select the pod")
+                return skip("the other pod does not match all affinity terms")
         if old is not None:
             terms = _parse(pod, _required(anti_affinity))
             if _all_match(terms, old) and (new is None or not _all_match(terms, new)):
-                return queue("a pod that all anti-affinity terms select is gone")
-        return skip("the terms select no more and no fewer pods than before")
+                return queue("a pod that matched all anti-affinity terms is gone")
+        return skip("the terms match the same pods as before")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
         affinity, anti_affinity = _sides(pod)
         for term in _parse(pod, _required(affinity)):
             before, after = _domain(term, old), _domain(term, new)
             if after is not None and after != before:
-                return queue("a domain to be in came or changed")
+                return queue("an affinity domain was added or changed")
         for term in _parse(pod, _required(anti_affinity)):
             before, after = _domain(term, old), _domain(term, new)
             if old is None or (before is not None and after != before):
-                return queue("a domain to keep away from went or changed")
-        return skip("no domain of a term changed")
+                return queue("an anti-affinity domain was removed or changed")
+        return skip("no topology domain of a term changed")
 
 
 def _sides(pod: Pod) -> tuple[PodAffinity | None, PodAffinity | None]:

@@ -48,7 +48,7 @@ class NodeAffinity(HintPlugin):
         if not _required(pod, new):
             return skip("the node does not match")
         if old is not None and _required(pod, old):
-            return skip("the node matched before, too")
+            return skip("the node already matched")
         return queue("the node matches now")
 
 

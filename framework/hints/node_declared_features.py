@@ -28,11 +28,11 @@ class NodeDeclaredFeatures(HintPlugin):
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
         if old is not None and old.status.declared_features == new.status.declared_features:
             return skip("the node declares the same features as before")
-        return queue("a node declares its features")
+        return queue("a node's declared features changed")
 
     def _after_update(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
-            return skip("an update of another pod")
+            return skip("another pod was updated")
         if old is not None and required_features(old.spec) == required_features(new.spec):
             return skip("the pod needs the same features as before")
-        return queue("the pod needs other features now")
+        return queue("the pod's required features changed")

@@ -30,8 +30,8 @@ class NodePorts(HintPlugin):
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:
         if not held_a_node(old):
-            return skip("the pod that went was on no node")
+            return skip("the deleted pod was not assigned to a node")
         sidecars = self.gates.enabled("SidecarContainers")
         if conflict(host_ports(pod, sidecars=sidecars), host_ports(old, sidecars=sidecars)):
-            return queue("a host port that the pod wants is free")
-        return skip("no host port that the pod wants was freed")
+            return queue("a requested host port was freed")
+        return skip("no requested host port was freed")

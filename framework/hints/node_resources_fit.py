@@ -53,17 +53,17 @@ class NodeResourcesFit(HintPlugin):
     def _after_pod(self, pod: Pod, old: Pod, new: Pod | None) -> QueueingHint:
         if new is None:
             if held_a_node(old):
-                return queue("a pod that held a node is gone")
-            return skip("the pod that went was on no node")
+                return queue("an assigned pod was deleted")
+            return skip("the deleted pod was not assigned to a node")
         if identity(new) == identity(pod):
-            return queue("the pod itself asks for less now")
+            return queue("the pod's own requests decreased")
         if not new.spec.node_name:
-            return skip("a pod that waits itself")
+            return skip("the other pod is also pending")
         before, after = held_requests(old, self.gates), held_requests(new, self.gates)
         for name, amount in pod_requests(pod).items():
             if amount and before.get(name, 0) > after.get(name, 0):
-                return queue(f"a pod on a node takes less {name} now")
-        return skip("nothing that the pod asks for was freed")
+                return queue(f"an assigned pod now requests less {name}")
+        return skip("no requested resource was freed")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
         wanted = self._requests(pod)
@@ -76,8 +76,8 @@ class NodeResourcesFit(HintPlugin):
         before = in_units(old.status.allocatable)
         for name in ("pods", *wanted):
             if offered.get(name, 0) > before.get(name, 0):
-                return queue(f"the node offers more {name}")
-        return skip("the node offers no more of anything that the pod asks for")
+                return queue(f"the node has more allocatable {name}")
+        return skip("allocatable did not increase for any requested resource")
 
 
 def _lacking(wanted: Mapping[str, int], offered: Mapping[str, int]) -> str:

@@ -31,13 +31,13 @@ class NodeUnschedulable(HintPlugin):
         if new.spec.unschedulable:
             return skip("the node is cordoned")
         if old is not None and not old.spec.unschedulable:
-            return skip("the node was not cordoned before either")
+            return skip("the node was already schedulable")
         return queue("the node is schedulable now")
 
     def _after_toleration(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
-            return skip("the tolerations of another pod")
+            return skip("another pod's tolerations changed")
         taint = Taint(key=CORDON, effect="NoSchedule")
         if any(tolerates(toleration, taint, self.gates) for toleration in new.spec.tolerations):
             return queue("the pod tolerates cordoned nodes now")
-        return skip("the pod still tolerates no cordoned node")
+        return skip("the pod still does not tolerate cordoned nodes")

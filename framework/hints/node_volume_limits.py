@@ -37,23 +37,23 @@ class NodeVolumeLimits(HintPlugin):
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:
         if not held_a_node(old):
-            return skip("the pod that went was on no node")
+            return skip("the deleted pod was not assigned to a node")
         for volume in old.spec.volumes:
             if volume.persistent_volume_claim or volume.ephemeral or plugin_of(volume):
-                return queue("a pod with an attached volume is gone")
-        return skip("the pod that went had no volume to detach")
+                return queue("a pod with an attached volume was deleted")
+        return skip("the deleted pod had no volume to detach")
 
     def _after_claim(self, pod: Pod, old: None, new: PersistentVolumeClaim) -> QueueingHint:
         if new.namespace == pod.namespace and new.name in claim_names(pod):
-            return queue("one of the pod's claims is there now")
-        return skip("no claim of the pod")
+            return queue("one of the pod's claims was created")
+        return skip("the pod does not use the claim")
 
     def _after_limits(self, pod: Pod, old: CSINode, new: CSINode) -> QueueingHint:
         before = _limits(old)
         for driver, limit in _limits(new).items():
             if limit > before.get(driver, 0):
                 return queue(f"the node can attach more volumes of {driver}")
-        return skip("no limit grew")
+        return skip("no attachment limit increased")
 
     def _after_detachment(self, pod: Pod, old: VolumeAttachment, new: None) -> QueueingHint:
         for volume in pod.spec.volumes:
@@ -64,7 +64,7 @@ class NodeVolumeLimits(HintPlugin):
                 _check_translation(volume)
                 if PLUGINS[plugin].driver == old.spec.attacher:
                     return queue(f"a volume of {old.spec.attacher} was detached")
-        return skip("the pod has no volume that could take the place")
+        return skip("the pod has no volume that could use the freed attachment")
 
 
 def _check_translation(volume: Volume) -> None:
@@ -77,7 +77,7 @@ def _check_translation(volume: Volume) -> None:
     """
     ebs = volume.aws_elastic_block_store
     if ebs is not None and ebs.volume_id and not handle_of(volume, None):
-        raise HintError(f"{ebs.volume_id} is no EBS volume")
+        raise HintError(f"{ebs.volume_id} is not a valid EBS volume ID")
 
 
 def _limits(node: CSINode) -> dict[str, int]:

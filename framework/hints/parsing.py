@@ -32,16 +32,16 @@ def _key_parses(key: str) -> bool:
 def _check(key: str, operator: str, values: Iterable[str]) -> None:
     values = tuple(values)
     if not _key_parses(key):
-        raise HintError(f"{key!r} is no label key")
+        raise HintError(f"{key!r} is not a valid label key")
     if operator in ("In", "NotIn") and not values:
         raise HintError(f"{operator} on {key} has no values")
     if operator in ("Exists", "DoesNotExist") and values:
         raise HintError(f"{operator} on {key} has values")
     if operator in ("Gt", "Lt") and not (len(values) == 1 and int64(values[0]) is not None):
-        raise HintError(f"{operator} on {key} has no whole number")
+        raise HintError(f"{operator} on {key} requires an integer")
     for value in values:
         if not _VALUE.fullmatch(value):
-            raise HintError(f"{value!r} is no label value")
+            raise HintError(f"{value!r} is not a valid label value")
 
 
 def parsed(selector: LabelSelector | None) -> CompiledSelector | None:
@@ -66,7 +66,7 @@ def _check_term(term: NodeSelectorTerm) -> None:
         _check(item.key, item.operator, item.values)
     for field in term.match_fields:
         if field.operator not in ("In", "NotIn") or len(field.values) != 1:
-            raise HintError(f"the field {field.key} is compared with other than one value")
+            raise HintError(f"the field {field.key} requires exactly one value")
 
 
 def matches_node(selector: NodeSelector, labels: dict[str, str], name: str) -> bool:

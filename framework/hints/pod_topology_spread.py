@@ -107,12 +107,12 @@ class PodTopologySpread(HintPlugin):
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         if any(version is not None and not _counts(version, pod) for version in (old, new)):
-            return skip("a pod that does not count: of another namespace, or on no node")
+            return skip("the other pod is unassigned or in another namespace")
         constraints = self._constraints(pod)
         if old is None or new is None:
             if any(_matches(constraints, version) for version in (old, new)):
-                return queue("a pod that counts came" if old is None else "a pod that counts is gone")
-            return skip("no constraint counts the pod")
+                return queue("a matching pod was added" if old is None else "a matching pod was deleted")
+            return skip("no constraint matches the other pod")
         if (
             identity(new) == identity(pod)
             and old.spec.tolerations != new.spec.tolerations
@@ -120,8 +120,8 @@ class PodTopologySpread(HintPlugin):
         ):
             return queue("the pod's own tolerations changed, and a constraint honors taints")
         if any(_matches((c,), old) != _matches((c,), new) for c in constraints):
-            return queue("a constraint starts or stops to count the pod")
-        return skip("the constraints count the pod, or do not, as before")
+            return queue("the other pod started or stopped matching a constraint")
+        return skip("the other pod matches the same constraints as before")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node | None) -> QueueingHint:
         constraints = self._constraints(pod)
@@ -129,17 +129,17 @@ class PodTopologySpread(HintPlugin):
         after = new is not None and _has_keys(constraints, new)
         if old is None or new is None:
             if before or after:
-                return queue("a node that counts came" if old is None else "a node that counts is gone")
+                return queue("an eligible node was added" if old is None else "an eligible node was deleted")
             return skip("the node lacks a topology key")
         if before != after:
-            return queue("the node starts or stops to count")
+            return queue("the node's eligibility changed")
         if not after:
             return skip("the node lacks a topology key")
         if any(_value(c, old) != _value(c, new) for c in constraints):
-            return queue("the node changed its domain")
+            return queue("the node's topology domain changed")
         if old.spec.taints != new.spec.taints:
             return queue("the node's taints changed")
-        return skip("the node counts as before")
+        return skip("the node's eligibility and domains are unchanged")
 
 
 def _counts(other: Pod, pod: Pod) -> bool:

@@ -24,5 +24,5 @@ class SchedulingGates(HintPlugin):
 
     def _after_gates(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
-            return skip("the gates of another pod")
-        return queue("the pod's own gates are gone")
+            return skip("another pod's scheduling gates changed")
+        return queue("the pod's scheduling gates were removed")

@@ -61,12 +61,12 @@ class FallbackSpread(PodTopologySpread):
 
     def _after_status(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
         if old is None or new is None or identity(new) != identity(pod):
-            return skip("another pod's status")
+            return skip("another pod's status changed")
         if self._soft(new, None) - self._soft(old, None):
             return queue("a constraint starts to fall back")
         return skip("no constraint starts to fall back")
 
     def _after_time(self, pod: Pod, old: object, new: Moment) -> QueueingHint:
         if self._soft(pod, new.now) - self._soft(pod, None):
-            return queue("nobody has provided a node in time")
-        return skip("there is still time to provide a node")
+            return queue("node provisioning timed out")
+        return skip("node provisioning has not timed out yet")

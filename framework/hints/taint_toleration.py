@@ -35,10 +35,10 @@ class TaintToleration(HintPlugin):
         if first_untolerated(new.spec.taints, tolerations, self.gates) is not None:
             return skip("the node has a taint that the pod does not tolerate")
         if old is not None and first_untolerated(old.spec.taints, tolerations, self.gates) is None:
-            return skip("the pod tolerated the node before, too")
-        return queue("the pod tolerates the node now")
+            return skip("the pod already tolerated the node's taints")
+        return queue("the pod now tolerates the node's taints")
 
     def _after_toleration(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):
-            return skip("the tolerations of another pod")
+            return skip("another pod's tolerations changed")
         return queue("the pod's own tolerations changed")

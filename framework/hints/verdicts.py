@@ -70,8 +70,8 @@ class Verdict:
         }
 
 
-NOT_OFFERED = QueueingHint(False, "the queue does not ask this pod")
-NOT_REGISTERED = QueueingHint(False, "the plugin does not wait for this")
+NOT_OFFERED = QueueingHint(False, "the queue does not run hints for this pod")
+NOT_REGISTERED = QueueingHint(False, "the plugin is not registered for this event")
 
 
 def judge(
@@ -126,6 +126,6 @@ def _profile(case: HintCase, gates: FeatureGates, version: KubeVersion) -> Profi
         return profile
     name = case.pod.spec.scheduler_name
     if name not in profiles:
-        text = f"no profile is called {name!r}; there are {', '.join(profiles)}"
+        text = f"unknown profile {name!r}; choose from {', '.join(profiles)}"
         raise InputError("", f"case {case.name}", "pod.spec.schedulerName", text)
     return profiles[name]

@@ -46,42 +46,42 @@ class VolumeBinding(HintPlugin):
 
     def _after_class(self, pod: Pod, old: StorageClass | None, new: StorageClass) -> QueueingHint:
         if old is None:
-            return queue("a storage class is there now")
+            return queue("a StorageClass was created")
         if old.allowed_topologies != new.allowed_topologies:
-            return queue("the storage class allows other domains now")
-        return skip("the storage class allows the same domains as before")
+            return queue("the StorageClass's allowedTopologies changed")
+        return skip("the StorageClass's allowedTopologies are unchanged")
 
     def _after_claim(
         self, pod: Pod, old: PersistentVolumeClaim | None, new: PersistentVolumeClaim
     ) -> QueueingHint:
         if new.namespace == pod.namespace and new.name in claim_names(pod):
-            return queue("one of the pod's claims came or changed")
-        return skip("no claim of the pod")
+            return queue("one of the pod's claims was created or updated")
+        return skip("the pod does not use the claim")
 
     def _after_csi_node(self, pod: Pod, old: CSINode | None, new: CSINode) -> QueueingHint:
         if old is None:
-            return queue("a node tells of its drivers now")
+            return queue("a CSINode was created")
         before, after = (node.metadata.annotations.get(MIGRATED_PLUGINS, "") for node in (old, new))
         if before != after:
-            return queue("other in-tree drivers are migrated on the node now")
-        return skip("the same in-tree drivers are migrated on the node")
+            return queue("the node's migrated in-tree plugins changed")
+        return skip("the node's migrated in-tree plugins are unchanged")
 
     def _after_driver(self, pod: Pod, old: CSIDriver, new: CSIDriver) -> QueueingHint:
         if not any(volume.csi is not None and volume.csi.driver == new.name for volume in pod.spec.volumes):
             return skip("the pod has no inline volume of the driver")
         if old.spec.storage_capacity and not new.spec.storage_capacity:
-            return queue("the driver's capacity is no longer looked at")
-        return skip("the driver's capacity is looked at as before")
+            return queue("the driver's storage capacity tracking was disabled")
+        return skip("the driver's storage capacity tracking was not disabled")
 
     def _after_capacity(
         self, pod: Pod, old: CSIStorageCapacity | None, new: CSIStorageCapacity
     ) -> QueueingHint:
         if old is None:
-            return queue("there is a new capacity")
+            return queue("a CSIStorageCapacity was created")
         before, after = _limit(old), _limit(new)
         if after is not None and (before is None or after > before):
             return queue("a larger volume fits now")
-        return skip("no larger volume fits than before")
+        return skip("the maximum volume size did not increase")
 
 
 def _limit(capacity: CSIStorageCapacity) -> int | None:

@@ -34,17 +34,17 @@ class VolumeRestrictions(HintPlugin):
 
     def _after_claim(self, pod: Pod, old: None, new: PersistentVolumeClaim) -> QueueingHint:
         if new.namespace == pod.namespace and new.name in named_claims(pod):
-            return queue("one of the pod's claims is there now")
-        return skip("no claim of the pod")
+            return queue("one of the pod's claims was created")
+        return skip("the pod does not use the claim")
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:
         if old.namespace != pod.namespace:
-            return skip("the pod that went was of another namespace")
+            return skip("the deleted pod was in another namespace")
         if conflict(disks(pod.spec.volumes), disks(old.spec.volumes)):
-            return queue("a disk that the pod wants is free")
+            return queue("a disk that the pod needs was freed")
         if named_claims(pod) & named_claims(old):
-            return queue("a claim that the pod shares with the one that went is free")
-        return skip("the pod that went had no volume that this one wants")
+            return queue("a claim shared with the deleted pod was freed")
+        return skip("the deleted pod had no conflicting volume")
 
 
 def named_claims(pod: Pod) -> set[str]:

@@ -36,19 +36,19 @@ class VolumeZone(HintPlugin):
 
     def _after_class(self, pod: Pod, old: None, new: StorageClass) -> QueueingHint:
         if new.volume_binding_mode == "WaitForFirstConsumer":
-            return queue("a class that waits for its first pod is there now")
-        return skip("the class binds at once")
+            return queue("a WaitForFirstConsumer StorageClass was created")
+        return skip("the StorageClass binds immediately")
 
     def _after_claim(
         self, pod: Pod, old: PersistentVolumeClaim | None, new: PersistentVolumeClaim
     ) -> QueueingHint:
         if new.namespace == pod.namespace and new.name in named_claims(pod):
-            return queue("one of the pod's claims came or changed")
-        return skip("no claim of the pod")
+            return queue("one of the pod's claims was created or updated")
+        return skip("the pod does not use the claim")
 
     def _after_volume(self, pod: Pod, old: PersistentVolume | None, new: PersistentVolume) -> QueueingHint:
         if old is None:
-            return queue("a volume is there now")
+            return queue("a PersistentVolume was created")
         if zones_of(old) != zones_of(new):
-            return queue("the volume is in other zones now")
-        return skip("the volume is in the same zones as before")
+            return queue("the volume's zones changed")
+        return skip("the volume's zones are unchanged")

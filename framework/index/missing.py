@@ -72,7 +72,9 @@ def short_of(resource: str, wanted: int, free: int, offered: int) -> Missing:
     unit = "pod" if resource == "pods" and wanted == 1 else resource
     return Missing(
         what=resource,
-        text="{wanted} {unit} wanted, {free} of {allocatable} free: {short} short".format(unit=unit, **words),
+        text="{wanted} {unit} requested, {free} of {allocatable} free: {short} short".format(
+            unit=unit, **words
+        ),
         gap=short / max(wanted, 1),
         facts={name: amount(resource, number) for name, number in numbers.items()},
     )

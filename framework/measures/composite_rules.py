@@ -72,7 +72,7 @@ def faults_of_composite(
     where = standing(cluster, item, placed, gone)
     children = standing_children(item, where)
     if children < item.needed_groups:
-        yield f"composite pod group {item.key} stands with {children} of {item.needed_groups} groups"
+        yield f"composite pod group {item.key} has only {children} of {item.needed_groups} groups"
     yield from faults_of_domains(cluster, item, where)
 
 

@@ -60,7 +60,7 @@ def faults_of_groups(
     for group in partly_evicted(cluster, gone):
         left = next(cluster.pods[i].key for i in group.unit if i in gone)
         stays = next(cluster.pods[i].key for i in group.unit if i not in gone)
-        yield f"{title(group)} is evicted whole or not at all: {left} leaves and {stays} stays"
+        yield f"{title(group)} must be evicted as a whole: {left} is evicted but {stays} is not"
 
 
 def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
@@ -109,13 +109,13 @@ def _faults(
         yield from faults_of_composite(cluster, group, placed, gone)
         return
     if group.waits is not None:
-        yield f"{cluster.pods[new[0]].key} is placed, and pod group {group.key} waits: {group.waits}"
+        yield f"{cluster.pods[new[0]].key} is placed, but pod group {group.key} is blocked: {group.waits}"
     whole = evicted_with(cluster, group)
     if whole is not None and not gone.isdisjoint(whole.unit):
         yield f"{cluster.pods[new[0]].key} is placed, and its {title(whole)} is evicted"
     where = standing(cluster, group, placed, gone)
     if len(where) < group.quorum:
-        yield f"gang {group.key} stands with {len(where)} of {group.quorum} members"
+        yield f"gang {group.key} has only {len(where)} of {group.quorum} members"
     yield from faults_of_domains(cluster, group, where)
 
 

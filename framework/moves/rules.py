@@ -93,7 +93,10 @@ class MoveRules:
     def _ties(self, state: State, pod: int) -> Iterator[tuple[str, Bools]]:
         for group in self.groups_of(pod):
             ready = group.waits is None and not (state.node_of[self._after.get(pod, [])] >= 0).any()
-            yield "its pod group does not take it", nodes_in_domains(self.cluster, state, group) & ready
+            yield (
+                "its pod group's constraints reject it",
+                nodes_in_domains(self.cluster, state, group) & ready,
+            )
         for node in {int(state.node_of[i]) for i in self._same_node.get(pod, ())} - {-1}:
             yield "its ReadWriteOnce volume cannot be attached", np.arange(self.cluster.n_nodes) == node
 

@@ -77,7 +77,7 @@ def check_factories(plugins: Mapping[str, PluginEntry], factories: Mapping[str, 
     for name in wanted:
         factory, points = factories[name], plugins[name].points - plugins[name].idle
         if factory.name != name:
-            raise RegistryError(f"FACTORIES: {name} makes a plugin that calls itself {factory.name}")
+            raise RegistryError(f"FACTORIES: {name} creates a plugin named {factory.name}")
         for kind, own, what in (
             (FilterPlugin, {PRE_FILTER, FILTER}, "filter"),
             (ScorePlugin, {PRE_SCORE, SCORE}, "score"),

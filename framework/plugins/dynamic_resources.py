@@ -269,11 +269,13 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Name the claims."""
         if verdict == _ELSEWHERE:
             return tuple(
-                Missing(key, f"the devices of claim {key} are not reached from here", facts={"claim": key})
+                Missing(
+                    key, f"the devices of claim {key} are not accessible from this node", facts={"claim": key}
+                )
                 for key in self._unreachable(fork.pod, fork.node)
             )
         wanted = [*fork.pod.free, *fork.pod.extended] if verdict == NO_ROOM and not fork.pod.stale else []
-        text = f"no free devices here for all of {', '.join(wanted)}"
+        text = f"not enough free devices on this node for {', '.join(wanted)}"
         if not wanted:
             return ()
         return (Missing("devices", text, facts={"claims": wanted}), *self._exhausted(fork))

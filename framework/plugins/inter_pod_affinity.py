@@ -237,7 +237,9 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         for group in groups_about(cluster, "required_anti_affinity", i):
             there = self._in_domain(n, group.term.topology_key, state)
             carriers = [j for j in there if group.carriers.weights[cluster.pods[j].unit]]
-            found += self._apart(n, group.term.topology_key, carriers, ", kept away by its anti-affinity")
+            found += self._apart(
+                n, group.term.topology_key, carriers, ", whose anti-affinity rejects this pod"
+            )
         return tuple(found)
 
     def _in_domain(self, n: int, key: str, state: "State") -> list[int]:

@@ -83,7 +83,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return tuple(
             Missing(
                 item.key,
-                f"{condition(item)} wanted, the node has {label_of(labels, item.key)}",
+                f"{condition(item)} required, the node has {label_of(labels, item.key)}",
                 facts={"wanted": condition(item), "node": labels.get(item.key)},
             )
             for item in failed

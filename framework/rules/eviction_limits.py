@@ -54,8 +54,10 @@ def broken_limits(cluster: Cluster, evicted: Collection[int], violations: int) -
     limits, pods, kept = cluster.snapshot.limits, cluster.pods, spared(cluster)
     gone = [v for v in evicted if not pods[v].terminating]
     if kept is not None:
-        yield from (f"{pods[v].key} is evicted, which is never to be" for v in sorted(gone) if kept[v])
+        yield from (
+            f"{pods[v].key} is evicted, but is protected from eviction" for v in sorted(gone) if kept[v]
+        )
     if limits.evictions is not None and len(gone) > limits.evictions:
-        yield f"{len(gone)} pods are evicted, and at most {limits.evictions} may be"
+        yield f"{len(gone)} pods are evicted, but the limit is {limits.evictions}"
     if limits.violations is not None and violations > limits.violations:
-        yield f"{violations} victims violate their budgets, and at most {limits.violations} may"
+        yield f"{violations} victims violate their budgets, but the limit is {limits.violations}"

@@ -162,8 +162,8 @@ def overlooked_parents(snapshot: Snapshot) -> list[str]:
         return []
     whose = "1 PodGroup is" if parts == 1 else f"{parts} PodGroups are"
     return [
-        f"kube-scheduler {snapshot.kube_version} knows no CompositePodGroups: {whose} scheduled without the "
-        f"parent; trees of groups need --kube-version {SINCE[_GATE]}"
+        f"kube-scheduler {snapshot.kube_version} does not support CompositePodGroups: {whose} "
+        f"scheduled without the parent; group hierarchies need --kube-version {SINCE[_GATE]}"
     ]
 
 

@@ -59,7 +59,7 @@ def causes(rows: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
                 "kind": "terminating",
                 "nodes": [row["node"]],
                 "pods": row["terminating"],
-                "text": f"{row['node']} takes it once {pods}, which {be} being deleted, {be} gone",
+                "text": f"{row['node']} fits it once {pods}, which {be} being deleted, {be} gone",
             }
     yield from _counters(refused)
 
@@ -76,8 +76,10 @@ def _guards(refused: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
             "kind": "guard",
             "nodes": there,
             "guard": int(guard),
-            "text": f"less important pods on {where} are guarded: beyond their budgets only priority {guard} "
-            "or higher may evict them",
+            "text": (
+                f"lower-priority pods on {where} are guarded: only priority {guard} or higher may evict "
+                "them in violation of their budgets"
+            ),
         }
 
 

@@ -56,9 +56,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     if info.pod.spec.scheduling_gates:
         return Diagnosis(gates_message(info.pod), (names.SCHEDULING_GATES,))
     if info.scheduler not in cluster.profiles:
-        return Diagnosis(
-            f"no profile of the configuration is called {info.scheduler!r}, the pod's schedulerName"
-        )
+        return Diagnosis(f"no scheduler profile matches the pod's schedulerName {info.scheduler!r}")
     group = group_in_cycle(cluster, i)
     if group is not None:
         found = _reasons(cluster, state, group).get(i)

@@ -146,7 +146,7 @@ def find_pod(cluster: Cluster, name: str) -> int:
         raise KubestowError(f"{instance}: there is no pod '{name}'{hint}")
     if len(found) > 1:
         candidates = ", ".join(pod.key for pod in found)
-        raise KubestowError(f"{instance}: '{name}' is the name of {len(found)} pods: {candidates}")
+        raise KubestowError(f"{instance}: '{name}' matches {len(found)} pods: {candidates}")
     return _placeable(cluster, found[0])
 
 
@@ -158,12 +158,12 @@ def _placeable(cluster: Cluster, pod: "Pod") -> int:
         problem = f"has finished ({pod.status.phase})"
     elif pod.spec.node_name:
         gone = "" if pod.spec.node_name in cluster.node_index else ", which is not in the input"
-        problem = f"is on node {pod.spec.node_name} already{gone}"
+        problem = f"is already on node {pod.spec.node_name}{gone}"
     elif cluster.pods[i].terminating:
         problem = "is being deleted"
     if problem:
         raise KubestowError(
-            f"{cluster.snapshot.name}: Pod {pod.key} {problem}; only waiting pods are explained"
+            f"{cluster.snapshot.name}: Pod {pod.key} {problem}; only pending pods can be explained"
         )
     return i
 
@@ -175,7 +175,7 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
     group = group_of(cluster, i)
     if group is not None and not group.enqueued:
         return {"result": "untried", "node": None, "message": group.waits}
-    message = f"no profile of the configuration is called {info.scheduler!r}, the pod's schedulerName"
+    message = f"no scheduler profile matches the pod's schedulerName {info.scheduler!r}"
     return {"result": "untried", "node": None, "message": message}
 
 

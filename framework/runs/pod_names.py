@@ -39,7 +39,7 @@ def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> st
     if namespace is not None:
         key = f"{namespace}/{name}"
         if same and key not in keys:
-            raise KubestowError(f"{snapshot.name}: there is no pod '{key}'; there is {', '.join(same)}")
+            raise KubestowError(f"{snapshot.name}: there is no pod '{key}'; did you mean {', '.join(same)}?")
         return key
     preferred = f"{_DEFAULT}/{name}"
     return preferred if len(same) > 1 and preferred in same else name

@@ -182,14 +182,14 @@ def _check(
         where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}: plugins.{spelled(point)}"
         if ref.name not in known:
             listed = ", ".join(known)
-            raise KubestowError(f"{where}: plugin {ref.name!r} is not known; known are {listed}")
+            raise KubestowError(f"{where}: unknown plugin {ref.name!r}; choose from {listed}")
         if point != _MULTI_POINT and point not in known[ref.name].points:
             points = ", ".join(spelled(own) for own in POINTS if own in known[ref.name].points)
             raise KubestowError(
                 f"{where}: plugin {ref.name} has no extension point {spelled(point)!r}; it has {points}"
             )
         if (point, ref.name) in seen:
-            raise KubestowError(f"{where}.enabled: plugin {ref.name} is there twice; once is enough")
+            raise KubestowError(f"{where}.enabled: plugin {ref.name} is listed twice; remove one")
         seen.add((point, ref.name))
 
 

@@ -66,7 +66,7 @@ def by_name(table: str, items: Iterable[N]) -> dict[str, N]:
     found: dict[str, N] = {}
     for item in items:
         if item.name in found:
-            raise RegistryError(f"{table}: {item.name} is there twice; once is enough")
+            raise RegistryError(f"{table}: {item.name} is listed twice; remove one")
         found[item.name] = item
     return found
 
@@ -85,7 +85,7 @@ def check_points(entries: Iterable[PluginEntry], points: Sequence[str]) -> None:
             named = ", ".join(sorted(entry.points | entry.stateless | entry.idle)) or "none"
             all_points = ", ".join(points)
             raise RegistryError(
-                f"PLUGINS: {entry.name}: the extension points are {named}; known are {all_points}"
+                f"PLUGINS: {entry.name}: the extension points are {named}; choose from {all_points}"
             )
 
 
@@ -103,4 +103,6 @@ def agree(table: str, registered: Iterable[str], entries: Iterable[str], because
             raise RegistryError(f"{table}: {name} is missing; its entry in PLUGINS {because}")
     for name in there:
         if name not in wanted:
-            raise RegistryError(f"{table}: {name} is there, but no entry in PLUGINS of that name {because}")
+            raise RegistryError(
+                f"{table}: {name} is registered, but no entry in PLUGINS of that name {because}"
+            )

@@ -64,14 +64,14 @@ class Anonymiser:
             self._words.keep(kept)
             shown = "; ".join(list(self._texts.opaque)[:_SHOWN])
             self.notes.append(
-                f"{len(kept)} names of drivers and values of attributes stay as they are, since a selector "
-                f"of devices looks into a text: {shown}"
+                f"{len(kept)} driver names and attribute values are not anonymised, because a device "
+                f"selector inspects their contents: {shown}"
             )
         if self._words.ambiguous:
             shown = ", ".join(sorted(self._words.ambiguous)[:_SHOWN])
             self.notes.append(
-                f"{len(self._words.ambiguous)} names of claims, and those of their pods and volumes, stay as "
-                f"they are, since they can be read in two ways: {shown}"
+                f"{len(self._words.ambiguous)} claim names, and their pod and volume names, are not "
+                f"anonymised, because they are ambiguous: {shown}"
             )
         self._words.settle()
 
@@ -117,7 +117,7 @@ def anonymous(
         anonymiser.settle()
         between.seek(0)
         for number, line in enumerate(between):
-            watch("giving other names: objects", number, total)
+            watch("anonymising: objects", number, total)
             found = anonymiser.rewritten(orjson.loads(line))
             if found is not None:
                 yield found

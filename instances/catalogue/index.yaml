@@ -1,32 +1,31 @@
-# What the bundled instances tell and what is known about them; the first one is what `kubestow solve` solves
-# when no instance is named. `expect` counts, for each scheduler: pods placed, pods evicted, evictions that
-# violate a budget, fallbacks applied. `needs` names what an instance uses beyond pods, nodes and budgets.
-# `without` repeats `expect` with feature gates switched off. `kubeVersion` is whose kube-scheduler the story is
-# about, where it is not the default one.
+# Descriptions and expected results of the bundled instances. The first is the default of `kubestow solve`.
+# `expect` counts, for each scheduler: pods placed, evictions, budget violations and fallbacks applied.
+# `needs` lists features used beyond pods, nodes and budgets. `without` repeats `expect` with feature gates off.
+# `kubeVersion` is the kube-scheduler release, if it is not the default.
 instances:
 - name: zone-spread-dead-end
   title: One flexible pod in the wrong zone
   story: >-
-    Three zones. The gateway may run anywhere and is first in the queue; the ledger must stay beside
-    its data in zone c; seven web replicas are spread over the zones with maxSkew 1. Zone c has one
-    empty node and one full of batch pods, under a budget that allows one disruption.
+    Three zones. The gateway may run anywhere and is first in the queue; the ledger must run with its
+    data in zone c; seven web replicas are spread over the zones with maxSkew 1. Zone c has one empty
+    node and one full of batch pods, under a budget that allows one disruption.
   source: "written for kubestow; the mechanism is that of KEP-895 and of kube-scheduler's DefaultPreemption"
   greedy: >-
-    puts the gateway on the emptiest node, in zone c. The ledger then has to evict all three batch
-    pods, two of them in violation of their budget, and zone c is left with room for one web replica:
-    maxSkew stops the web at five of seven.
+    puts the gateway on the emptiest node, in zone c. The ledger then has to evict all three batch pods,
+    two of them in violation of their budget, and zone c is left with capacity for one web replica:
+    maxSkew stops the rollout at five of seven.
   optimal: >-
-    puts the gateway into zone a and the ledger on the empty node, so that one batch pod, within its
-    budget, is all that has to leave for all nine pods to run.
+    puts the gateway into zone a and the ledger on the empty node, so all nine pods run after evicting
+    one batch pod, within its budget.
   needs: []
   expect:
     greedy: {scheduled: 7, evictions: 3, violations: 2, fallbacks: 0}
     optimal: {scheduled: 9, evictions: 1, violations: 0, fallbacks: 0}
 - name: min-domains-three-nodes
-  title: "Ten replicas that want five nodes, and three nodes"
+  title: "Ten replicas with minDomains 5 on three nodes"
   story: >-
     A deployment of ten replicas asks for at least five nodes (minDomains 5, maxSkew 2 by host name),
-    with an autoscaler in mind that would add them. Only three nodes exist.
+    expecting an autoscaler to add them. Only three nodes exist.
   source: "KEP-3022, How user stories are addressed"
   greedy: >-
     places two replicas on each node; the other four wait for two more nodes.
@@ -42,9 +41,9 @@ instances:
     greedy: {scheduled: 10, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 10, evictions: 0, violations: 0, fallbacks: 0}
 - name: min-domains-five-nodes
-  title: "Ten replicas that want five nodes, and five nodes"
+  title: "Ten replicas with minDomains 5 on five nodes"
   story: >-
-    The same deployment after the autoscaler has added two nodes: six replicas run, four were waiting.
+    The same deployment after the autoscaler has added two nodes: six replicas run, four are pending.
     From here on minDomains has no effect and plain skew holds.
   source: "KEP-3022, User Story"
   greedy: >-
@@ -56,15 +55,15 @@ instances:
     greedy: {scheduled: 4, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 4, evictions: 0, violations: 0, fallbacks: 0}
 - name: min-domains-three-zones
-  title: "Two pods in each of three zones, and five zones wanted"
+  title: "Two pods in each of three zones, with minDomains 5"
   story: >-
     The example in the field's own description: maxSkew 2, minDomains 5, three zones that hold two
-    matching pods each. There is plenty of room, yet one more pod would make a skew of 3 - 0.
+    matching pods each. There is plenty of capacity, yet one more pod would make a skew of 3 - 0.
   source: "KEP-3022, API"
   greedy: >-
     leaves the pod pending in all three zones.
   optimal: >-
-    the same: no zone may take it.
+    the same: every zone would exceed maxSkew.
   needs: []
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
@@ -102,7 +101,7 @@ instances:
   greedy: >-
     treats the constraint as soft and binds the replica in zone a.
   optimal: >-
-    the same; the plan says that the fallback costs a skew of 2 where 1 was asked for.
+    the same; the plan says that the fallback costs a skew of 2 with maxSkew 1.
   needs: []
   expect:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 1}
@@ -112,10 +111,10 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: fallback-sixty-four-cpu
-  title: A large pod for which no machine can be had
+  title: A large pod for which no node can be provisioned
   story: >-
-    Two pods that the autoscaler gave up on. One wants 64 cpu, for which only zone b's sold-out
-    machines would do; it may now use the free machine of zone a. The other wants 96 cpu, which no
+    Two pods that the autoscaler gave up on. One requests 64 cpu, for which only zone b's sold-out
+    machines would do; it may now use the free machine of zone a. The other requests 96 cpu, which no
     machine has: its constraint falls back too, but a soft constraint makes no machine larger.
   source: "KEP-3990, How we implement NodeProvisioningInProgress in the cluster autoscaler"
   greedy: >-
@@ -155,14 +154,14 @@ instances:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
 - name: fallback-autoscaler-is-silent
-  title: Nobody answers
+  title: The autoscaler does not respond
   story: >-
     The autoscaler is down and writes no condition at all. The scheduler's configuration gives it five
     minutes (nodeProvisioningTimeout). The gallery's replica has been unschedulable for six, the
     ticker's for one.
   source: "KEP-3990, Story 2"
   greedy: >-
-    places the gallery's replica in zone a and keeps the ticker's waiting.
+    places the gallery's replica in zone a and keeps the ticker's pending.
   optimal: >-
     the same.
   needs: []
@@ -170,14 +169,13 @@ instances:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 1}
     optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 1}
 - name: fallback-balloon-makes-room
-  title: A balloon keeps the place free
+  title: A balloon pod reserves capacity
   story: >-
-    No autoscaler: balloon pods of negative priority keep room in every zone. The replica's first
-    attempt; zone b is full but for its balloon, so preemption gives the even distribution and nothing
-    has to fall back.
+    No autoscaler: balloon pods of negative priority reserve capacity in every zone. Zone b is full, but
+    on its first attempt the replica can preempt the balloon there, so no fallback is needed.
   source: "KEP-3990, Story 3"
   greedy: >-
-    nominates the replica to zone b; the balloon leaves.
+    nominates the replica to zone b and evicts the balloon.
   optimal: >-
     the same: one eviction, no fallback.
   needs: []
@@ -234,14 +232,14 @@ instances:
 - name: fallback-armed-by-another-plugin
   title: A fallback that was not needed
   story: >-
-    The risk that the proposal accepts: the replica was rejected for lack of cpu, not for its skew,
-    and preemption did not help, so its constraint is soft now. Meanwhile both zones have room again.
-    The replica likes zone a, where its cache is.
+    The risk that the proposal accepts: the replica was rejected for lack of cpu, not for its skew, and
+    preemption did not help, so its constraint is soft now. Meanwhile both zones have free capacity
+    again. The replica prefers zone a, where its cache is.
   source: "KEP-3990, Risks and Mitigations"
   greedy: >-
     follows the preference into zone a and breaks the constraint that it could have kept.
   optimal: >-
-    keeps the constraint: a broken fallback costs in a tier above every preference.
+    keeps the constraint: the fallback tier outranks every preference.
   needs: []
   expect:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 1}
@@ -249,8 +247,8 @@ instances:
 - name: hints-a-node-arrives
   title: The node that a pod was waiting for
   story: >-
-    Two pods were rejected by NodeAffinity. A node with an SSD has just been added, which is what one
-    of them waits for; the other wants an accelerator, and that label is on no node yet.
+    Two pods were rejected by NodeAffinity. A node with an SSD has just been added, which is what one of
+    them waits for; the other requires an accelerator, and that label is on no node yet.
   source: "KEP-4247, Story 1"
   greedy: >-
     binds the first pod and leaves the second.
@@ -263,9 +261,9 @@ instances:
 - name: hints-two-rejectors
   title: Rejected by two plugins
   story: >-
-    Three nodes: one has the wanted label and no room, two have room and not the label.
-    NodeResourcesFit and NodeAffinity both reject the pod, and an event for either of them may bring
-    it back.
+    Three nodes: one has the required label but is full, and two have capacity but lack the label.
+    NodeResourcesFit and NodeAffinity both reject the pod, and an event for either of them may requeue
+    it.
   source: "KEP-4247, Pod rejected by one or more plugins"
   greedy: >-
     leaves the pod pending; its message names both reasons.
@@ -278,9 +276,8 @@ instances:
 - name: hints-waiting-for-a-driver
   title: Waiting for a device
   story: >-
-    A pod whose device is being prepared: its earlier attempt ended in Pending, which is no wasted
-    cycle, so it may come back without backoff. Seen as a round, the device is free and the pod can
-    start.
+    A pod whose device is being prepared: its earlier attempt ended in Pending, which is not a wasted
+    cycle, so it is requeued without backoff. In this round, the device is free and the pod can start.
   source: "KEP-4247, Story 2"
   greedy: >-
     allocates the free device and binds the pod.
@@ -291,10 +288,10 @@ instances:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
 - name: hints-claim-not-found
-  title: A volume claim that nobody created
+  title: A missing PersistentVolumeClaim
   story: >-
-    The pod mounts a PersistentVolumeClaim that does not exist. No retry helps before the claim is
-    there; the proposal considers this case when it rejects a Blocked status.
+    The pod mounts a PersistentVolumeClaim that does not exist. No retry helps until the claim exists;
+    the proposal considers this case when it rejects a Blocked status.
   source: "KEP-4247, Alternatives"
   greedy: >-
     leaves the pod pending.
@@ -326,12 +323,12 @@ instances:
 - name: guard-training-job
   title: A training job that must keep five workers
   story: >-
-    Six workers, at least five must run, so the job can spare one. Two pods of priority 500 arrive:
-    the report may run on any node, the audit only on w-2. On m-1 runs a render pod that is more
-    important than a worker and that no budget protects.
+    Six workers, at least five must run, so the job can spare one. Two pods of priority 500 arrive: the
+    report may run on any node, the audit only on w-2. A render pod on m-1 has a higher priority than a
+    worker, but no budget.
   source: "KEP-4664, Story 2"
   greedy: >-
-    gives the job's only spare disruption to the report, since a worker is the less important victim,
+    gives the job's only spare disruption to the report, since a worker is the lower-priority victim,
     and the audit finds nothing left that it may evict.
   optimal: >-
     lets the report evict the render pod and keeps the spare worker for the audit: both start.
@@ -376,7 +373,7 @@ instances:
     The budget allows one disruption and the preemptor of priority 500 needs one victim.
   source: "KEP-4664, Design Details; preemptor below the value, budget kept"
   greedy: >-
-    evicts the less important pod, within the budget.
+    evicts the lower-priority pod, within the budget.
   optimal: >-
     the same.
   needs: []
@@ -386,7 +383,7 @@ instances:
 - name: guard-two-needed
   title: "Two victims needed, one to spare"
   story: >-
-    The budget allows one disruption and the preemptor of priority 500 needs both pods to leave.
+    The budget allows one disruption and the preemptor of priority 500 must evict both pods.
   source: "KEP-4664, Design Details; preemptor below the value, budget violated"
   greedy: >-
     leaves the preemptor pending: the second victim would violate the budget.
@@ -401,7 +398,7 @@ instances:
     greedy: {scheduled: 1, evictions: 2, violations: 1, fallbacks: 0}
     optimal: {scheduled: 1, evictions: 2, violations: 1, fallbacks: 0}
 - name: guard-next-door
-  title: An unguarded pod next door
+  title: An unguarded pod on another node
   story: >-
     One node holds guarded pods only, the other a batch pod without a guard, under an exhausted budget
     as well.
@@ -409,7 +406,7 @@ instances:
   greedy: >-
     takes the second node and violates the batch pod's budget.
   optimal: >-
-    the same: best effort is all that batch was promised.
+    the same: an unguarded budget is only best effort.
   needs: []
   expect:
     greedy: {scheduled: 1, evictions: 1, violations: 1, fallbacks: 0}
@@ -418,10 +415,10 @@ instances:
   title: Guarded against all but the system
   story: >-
     The largest value that is allowed: only system-critical pods may break this budget. A user pod of
-    the highest user priority and a system-cluster-critical pod both want room.
+    the highest user priority and a system-cluster-critical pod both need to preempt.
   source: "KEP-4664, Design Details; upper limit of the value"
   greedy: >-
-    serves the system pod, with a violation, and leaves the user pod pending.
+    places the system pod, with a violation, and leaves the user pod pending.
   optimal: >-
     the same.
   needs: []
@@ -446,13 +443,13 @@ instances:
   title: A budget that hits the wrong pod
   story: >-
     A budget of one disruption over three pods of priority 5, 5 and 3. Budgets are charged in order of
-    importance, so the first pod counts as free to go and the other two as violating, and violating
-    pods are reprieved first.
+    importance, so the first pod counts as within the budget and the other two as violating, and
+    violating pods are reprieved first.
   source: "kube-scheduler's DefaultPreemption; the accounting that KEP-4664 builds on"
   greedy: >-
-    evicts the most important of the three.
+    evicts a pod of priority 5.
   optimal: >-
-    evicts the least important one; the budget allows that just as well.
+    evicts the pod of priority 3; the budget allows that just as well.
   needs: []
   expect:
     greedy: {scheduled: 1, evictions: 1, violations: 0, fallbacks: 0}
@@ -460,9 +457,8 @@ instances:
 - name: rack-training-job
   title: A training job in one rack
   story: >-
-    Four workers of one job must share a rack. Rack r1 has the emptier node but cannot hold all four;
-    r2 can, unless the notebook, which is first in the queue and may run anywhere, takes a place
-    there.
+    Four workers of one job must share a rack. Rack r1 has the emptier node but cannot hold all four; r2
+    can, unless the notebook, which is first in the queue and may run anywhere, is placed there.
   source: "KEP-5732, Story 1"
   greedy: >-
     puts the notebook where it scores best and then finds no rack for the job.
@@ -473,16 +469,16 @@ instances:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 5, evictions: 0, violations: 0, fallbacks: 0}
 - name: rack-gang-dead-end
-  title: A gang that stands in its own way
+  title: A gang that blocks itself
   story: >-
-    A leader of three cpu and two workers of two must share a rack; nothing else waits or runs. Only
-    r2 has room for all of them: the workers on its larger node, the leader on the other one. The
-    workers come first, and whoever is placed is not moved again.
+    A leader of three cpu and two workers of two must share a rack; the cluster is otherwise empty. Only
+    r2 has capacity for all of them: the workers on its larger node, the leader on the other one. The
+    workers come first, and kube-scheduler does not backtrack.
   source: "KEP-5732, Story 1; KEP-4671 (the default algorithm for each pod, with no backtracking)"
   greedy: >-
     spreads the workers over r2, where the leader then fits nowhere, and finds r1 too small.
   optimal: >-
-    puts both workers on one node and the leader beside them.
+    puts both workers on one node and the leader on the other.
   needs: [PodGroup]
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
@@ -490,9 +486,8 @@ instances:
 - name: group-evicted-whole
   title: A gang that is evicted whole or not at all
   story: >-
-    Four full nodes: three hold a training job that is worth nothing without any of its three pods
-    (disruptionMode PodGroup), the fourth an older batch pod of the same priority. An urgent pod needs
-    half a node.
+    Four full nodes: three hold a training job that needs all three of its pods (disruptionMode
+    PodGroup), the fourth an older batch pod of the same priority. An urgent pod needs half a node.
   source: "KEP-5710, Disruption mode; kube-scheduler 1.36, DefaultPreemption"
   greedy: >-
     evicts one pod of the job, the one that started last: an ordinary pod preempts pod by pod. The
@@ -532,13 +527,13 @@ instances:
     greedy: {scheduled: 3, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 3, evictions: 0, violations: 0, fallbacks: 0}
 - name: rack-desired-count
-  title: Two of four pods are there
+  title: Two of four expected pods exist
   story: >-
-    A group of the basic policy expects four pods and two exist so far. Both racks can take the two;
-    only r2 could take the others when they come.
+    A group of the basic policy expects four pods and two exist so far. Both racks fit the two; only r2
+    would also fit the others.
   source: "KEP-5732, Basic Policy Extension"
   greedy: >-
-    chooses r2, where the whole group has room.
+    chooses r2, where the whole group fits.
   optimal: >-
     the same.
   needs: [PodGroup]
@@ -549,7 +544,7 @@ instances:
   title: Interconnected accelerators
   story: >-
     Two workers share one claim for four linked cards. Fabric f1 has three free cards, fabric f2 four;
-    both reach two nodes. The claim's cards must come from one fabric, and the workers follow them.
+    each connects two nodes. The claim's cards must come from one fabric, and the workers follow them.
   source: "KEP-5732, Story 2"
   greedy: >-
     allocates the claim in f2 and binds both workers there.
@@ -560,10 +555,10 @@ instances:
     greedy: {scheduled: 2, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 2, evictions: 0, violations: 0, fallbacks: 0}
 - name: rack-linked-cards-dead-end
-  title: "Four linked cards, and two of them gone"
+  title: "Four linked cards, two of them taken by another gang"
   story: >-
-    Fabric f1 has three cards, fabric f2 four. The gang that comes first wants two linked cards, the
-    second one four. Both fit, if the first keeps to f1, but its pods like the larger nodes of f2.
+    Fabric f1 has three cards, fabric f2 four. The gang that comes first requests two linked cards, the
+    second one four. Both fit, if the first keeps to f1, but its pods prefer the larger nodes of f2.
   source: "KEP-5732, Story 2"
   greedy: >-
     gives the first gang two cards of f2, and no fabric has four left.
@@ -576,8 +571,8 @@ instances:
 - name: rack-by-pod-affinity
   title: A rack that is too small for the rest
   story: >-
-    What the proposal says about inter-pod affinity: it is judged pod by pod and does not look ahead.
-    Four workers attract each other per rack, and the first of them decides for all.
+    As the proposal notes, inter-pod affinity is evaluated pod by pod and does not look ahead. Four
+    workers have rack-level affinity to each other, and the first of them decides for all.
   source: "KEP-5732, Alternatives (Pod Inter-Affinities)"
   greedy: >-
     puts the first worker on the largest node, in r1, where only three fit; the fourth stays pending.
@@ -590,11 +585,11 @@ instances:
 - name: tree-two-blocks
   title: A block with one rack too few
   story: >-
-    Two gangs of four want a rack each, and the group above them wants both in one block. Block A has
+    Two gangs of four need a rack each, and their parent group requires both in one block. Block A has
     one rack that is large enough, block B has two.
   source: "KEP-6012, Multi-level topology-aware scheduling, Example"
   greedy: >-
-    finds no second rack in block A, gives it up as a whole, and takes both racks of block B.
+    finds no second rack in block A, abandons that block, and takes both racks of block B.
   optimal: >-
     the same: no other block holds both.
   kubeVersion: "1.37"
@@ -606,11 +601,11 @@ instances:
   title: Shards in cubes of one superslice
   story: >-
     A training job has a shard of two pods and one of four, each in a cube, both cubes in one
-    superslice. Superslice s1 has too little room. In s2 the larger cube is half in use and has four
-    places left, the smaller one three.
+    superslice. Superslice s1 has too little capacity. In s2 the larger cube is half in use and has four
+    slots left, the smaller one three.
   source: "KEP-6012, User Stories, AI training on TPUs"
   greedy: >-
-    gives the small shard, which comes first, the fuller cube: that is the one with four places, and the
+    gives the small shard, which comes first, the fuller cube: that is the one with four slots, and the
     large shard finds none.
   optimal: >-
     puts the small shard into the cube of three and the large one beside the running pod.
@@ -624,11 +619,11 @@ instances:
   story: >-
     A model server needs its frontends, two prefill groups of two and a decode group of four, each
     prefill and decode group in one rack: three levels of groups, and all of it starts together or not
-    at all. Ten pods, ten places in three racks.
+    at all. Ten pods, ten slots in three racks.
   source: "KEP-6012, User Stories, Disaggregated serving under LeaderWorkerSet"
   greedy: >-
-    places the frontends, which come first and want no rack, where most is free: in both large racks.
-    No rack of four places is left for decoding, and no pod starts.
+    places the frontends, which come first and have no rack constraint, on the emptiest nodes of both
+    large racks. No rack of four slots is left for decoding, and no pod starts.
   optimal: >-
     keeps one large rack for decoding and shares the other between the frontends and a prefill group.
   kubeVersion: "1.37"
@@ -637,13 +632,13 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 10, evictions: 0, violations: 0, fallbacks: 0}
 - name: tree-training-with-a-data-stage
-  title: A data stage beside a trainer
+  title: A data stage and a trainer
   story: >-
     Three loaders may start one by one; the trainer, a launcher and four workers, starts as a whole.
-    Neither needs the other. There are six places.
+    Neither needs the other. There are six slots.
   source: "KEP-6012, User Stories, Replicated training jobs under JobSet"
   greedy: >-
-    starts all three loaders and has two places too few for the trainer.
+    starts all three loaders and has two slots too few for the trainer.
   optimal: >-
     starts the trainer and one loader.
   kubeVersion: "1.37"
@@ -655,10 +650,10 @@ instances:
   title: A child that takes more than it needs
   story: >-
     A cache starts with two of its five pods, a model with all of its four, and neither without the
-    other. There are six places.
+    other. There are six slots.
   source: "KEP-6012, Resource stealing under greedy evaluation"
   greedy: >-
-    gives the cache, which comes first, five places, and the model has one.
+    gives the cache, which comes first, five slots, and the model has one.
   optimal: >-
     gives the cache the two that it needs.
   kubeVersion: "1.37"
@@ -667,9 +662,9 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 6, evictions: 0, violations: 0, fallbacks: 0}
 - name: tree-no-way-back
-  title: Siblings that are not moved again
+  title: Sibling groups without backtracking
   story: >-
-    A scout of one cpu and two haulers, of three and of four, share two nodes of four cpu; none goes
+    A scout of one cpu and two haulers, of three and of four, share two nodes of four cpu; none starts
     without the others. The haulers fill one node and leave one cpu on the other.
   source: "KEP-6012, Recursive Scheduling Cycle Execution (no backtracking)"
   greedy: >-
@@ -683,13 +678,13 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 3, evictions: 0, violations: 0, fallbacks: 0}
 - name: tree-child-that-cannot-be-ready
-  title: A child that lacks a child
+  title: An incomplete child group
   story: >-
-    Two of three children must be scheduled. The first one is a group of groups that wants two of its own and
-    has one; the others are complete.
+    Two of three children must be scheduled. The first one is a composite group that needs two children
+    but has one; the others are complete.
   source: "KEP-6012, Inadmissible child groups"
   greedy: >-
-    passes over the first child and starts the others, although there is room for its pods.
+    skips the first child and starts the others, although its pods would fit.
   optimal: >-
     the same: a group with too few children schedules no pods.
   kubeVersion: "1.37"
@@ -698,10 +693,10 @@ instances:
     greedy: {scheduled: 4, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 4, evictions: 0, violations: 0, fallbacks: 0}
 - name: tree-makes-room-as-one
-  title: A tree that makes room as one
+  title: A composite group that preempts as a unit
   story: >-
-    A launcher of two cpu and four workers of one start together. Two nodes of four cpu hold a batch
-    pod each, of three and of two; without evictions there is room for three cpu of six.
+    A launcher of two cpu and four workers of one start together. Two nodes of four cpu hold a batch pod
+    each, of three and of two; without evictions only three of the six cpu needed are free.
   source: "KEP-6012, Preemption triggering rules; KEP-5710"
   greedy: >-
     simulates evicting every victim, spreads the tree over both nodes, and finds that neither batch pod
@@ -714,11 +709,12 @@ instances:
     greedy: {scheduled: 5, evictions: 2, violations: 0, fallbacks: 0}
     optimal: {scheduled: 5, evictions: 1, violations: 0, fallbacks: 0}
 - name: why-four-wait
-  title: Four that wait, each for a reason of its own
+  title: Four pending workloads, four different causes
   story: >-
-    Two nodes of four cpu in two racks, and a large one that is kept for training by a taint. A renderer is
-    too large for the small nodes; a job wants three pods in one rack; a pod wants two cards of one model,
-    and the node with cards has one of each of two; an archive's disk is in a node that is half full.
+    Two nodes of four cpu in two racks, and a large one that is reserved for training by a taint. A
+    renderer is too large for the small nodes; a job needs three pods in one rack; a pod requests two
+    cards of one model, but the only two cards differ; an archive's volume is on a node that is half
+    full.
   source: "written for kubestow; the worked examples of docs/why.md"
   greedy: >-
     places none of them.
@@ -729,15 +725,15 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: what-if-web
-  title: A shop that runs well, until a zone is gone
+  title: A web shop loses a zone
   story: >-
-    Three zones of one node each, and on each node an agent, a web server and a batch pod. A report is
-    waiting that must run in zone b, beside its data. Test the loss of zone a with
-    `kubestow what-if what-if-web --zone-down a`: the recreated web server may run in zone b
-    or in zone c, and only one of the two leaves room for the report.
+    Three zones of one node each, and on each node an agent, a web server and a batch pod. A pending
+    report must run in zone b, with its data. Test the loss of zone a with `kubestow what-if what-if-web
+    --zone-down a`: the recreated web server may run in zone b or in zone c, and only one of the two
+    leaves capacity for the report.
   source: "written for kubestow; docs/what-if.md walks through it"
   greedy: >-
-    evicts a batch pod for the report, which is right: nothing else is waiting yet.
+    evicts a batch pod for the report, which is optimal: nothing else is pending yet.
   optimal: >-
     the same.
   needs: []
@@ -745,17 +741,18 @@ instances:
     greedy: {scheduled: 1, evictions: 1, violations: 0, fallbacks: 0}
     optimal: {scheduled: 1, evictions: 1, violations: 0, fallbacks: 0}
 - name: rebalance-gang
-  title: A gang that two moves let in
+  title: Two moves admit a gang
   story: >-
-    Four nodes of four cpu, each with a pod that takes a quarter or half of it. A training job of two pods
-    needs two whole nodes; no pod has a lower priority, so it cannot preempt. The databases ask to be left
-    alone; two web servers, of which one may be away at a time, have room beside them: `kubestow rebalance rebalance-gang --goal
-    admit` moves them, one after the other, and the job starts.
+    Four nodes of four cpu, each with a pod that takes a quarter or half of it. A training job of two
+    pods needs two whole nodes; no pod has a lower priority, so it cannot preempt. The databases must
+    not be disrupted. Two web servers, whose budget allows one disruption, fit on the database nodes:
+    `kubestow rebalance rebalance-gang --goal admit` moves them, one after the other, and the job
+    starts.
   source: "written for kubestow; docs/rebalance.md walks through it"
   greedy: >-
-    leaves the job waiting: it never moves pods.
+    leaves the job pending: it never moves pods.
   optimal: >-
-    the same, as far as a round without moves goes.
+    the same, unless pods may move.
   needs: [PodGroup]
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
@@ -775,7 +772,7 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: rebalance-half-used
-  title: Three half-used nodes of which one is enough
+  title: Three half-used nodes consolidate to one
   story: >-
     Three nodes, each less than half used; on the third one is a pod without a controller. Emptying one
     node at a time puts the first pod into the second node, which then has to stay. `kubestow rebalance
@@ -790,15 +787,15 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: drain-one-order
-  title: A drain that goes in one order only
+  title: A drain with only one valid order
   story: >-
-    Two members of a database are never to be in one zone, and one of them may be away at a time. db-0 in
-    zone east may go anywhere; db-1 in zone west needs a node with an SSD, and the only other one is in zone
-    north. Both of their nodes are to be drained. If db-0 leaves first, west is taken, so it goes north, and
-    db-1 has no place left. `kubestow drain drain-one-order east-1 west-1` moves db-1 first.
+    Two members of a database must be in different zones, and their budget allows one disruption. db-0
+    in zone east may go anywhere; db-1 in zone west needs a node with an SSD, and the only other one is
+    in zone north. Both of their nodes are to be drained. If db-0 is evicted first, west is taken, so it
+    goes north, and db-1 fits nowhere. `kubestow drain drain-one-order east-1 west-1` moves db-1 first.
   source: "written for kubestow; docs/drain.md walks through it"
   greedy: >-
-    has nothing to place: all pods run. Draining by name is what goes wrong here.
+    has nothing to place: all pods run. Draining in name order fails.
   optimal: >-
     has nothing to place either.
   needs: []
@@ -806,12 +803,13 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: drain-no-room
-  title: Three nodes of which none can be emptied
+  title: Three nodes, none of which can be drained
   story: >-
-    Each of three nodes has 4 cpu and two web servers that ask for 1500m each, so 1 cpu is free on each. All
-    together that is as much as the pods of a node ask for, but no web server fits anywhere else, and only
-    one of them may be away. `kubestow drain drain-no-room --all-nodes --rolling 1` proves that no order
-    exists: no node can be the first. With one more node, or a budget that lets two be away, the drain succeeds.
+    Each of three nodes has 4 cpu and two web servers that request 1500m each, so 1 cpu is free on each.
+    The total equals the requests on one node, but no web server fits anywhere else, and their budget
+    allows one disruption. `kubestow drain drain-no-room --all-nodes --rolling 1` proves that no order
+    exists: no node can be the first. With one more node, or a budget that allows two disruptions, the
+    drain succeeds.
   source: "written for kubestow, after aws/eks-anywhere#5189; docs/drain.md walks through it"
   greedy: >-
     has nothing to place: all pods run.
@@ -822,12 +820,12 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: drain-budget
-  title: A budget that no drain can get past
+  title: A PodDisruptionBudget that blocks every drain
   story: >-
-    A gateway of one replica has a budget of `minAvailable: 1`. It allows no disruption, now or ever, so the
-    old nodes cannot be drained, although there is room for everything on the new one.
-    `kubestow drain drain-budget -l pool=old` names the budget and the remedy: one replica more, or
-    a lower minAvailable.
+    A gateway of one replica has a budget of `minAvailable: 1`. It allows no disruption, now or ever, so
+    the old nodes cannot be drained, although everything fits on the new one. `kubestow drain
+    drain-budget -l pool=old` names the budget and the remedy: one replica more, or a lower
+    minAvailable.
   source: "written for kubestow, after keikoproj/upgrade-manager#122; docs/drain.md walks through it"
   greedy: >-
     has nothing to place: all pods run.
@@ -838,11 +836,11 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: suggest-cordon
-  title: A cordon that was forgotten
+  title: A forgotten cordon
   story: >-
-    Two nodes of four cpu, of which one is cordoned. On the other a web server of three cpu runs, and a more
-    important pod of one cpu is being deleted; a second web server wants two cpu and waits. One command is
-    enough; without it two things have to change at once, or a node is bought.
+    Two nodes of four cpu, of which one is cordoned. On the other a web server of three cpu runs, and a
+    higher-priority pod of one cpu is being deleted; a second web server requests two cpu and is
+    pending. Uncordoning is enough; otherwise two things have to change at once, or a node is bought.
   source: "written for kubestow; docs/suggest.md walks through it"
   greedy: >-
     leaves the second web server pending.
@@ -853,13 +851,12 @@ instances:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
 - name: provision-consolidate
-  title: Dear nodes, each a third used
+  title: Expensive nodes, each a third used
   story: >-
-    Two large nodes and a medium one, with little on each, and a web server that waits. Choose the nodes to buy and
-    remove with
-    `kubestow provision provision-consolidate --node-groups three-sizes --consolidate --group-label pool`:
-    one node at a time, the large ones are too expensive to replace well, and together they give way to a medium
-    and a small one. A database without a controller keeps the medium node.
+    Two large nodes and a medium one, with little on each, and a pending web server. Choose the nodes to
+    buy and remove with `kubestow provision provision-consolidate --node-groups three-sizes
+    --consolidate --group-label pool`: replacing both large nodes together with a medium and a small one
+    is cheaper than replacing one at a time. A database without a controller keeps the medium node.
   source: "written for kubestow; docs/consolidate.md walks through it"
   greedy: >-
     places the web server.
@@ -870,12 +867,12 @@ instances:
     greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
 - name: provision-third-zone
-  title: A shop before the sale, with a zone too few
+  title: A web shop needs a third zone
   story: >-
-    Two zones of one node each, and almost no free capacity. Six web servers are waiting that must be spread over
-    three zones, and two search pods that keep apart in zone a. Choose new nodes with
-    `kubestow provision provision-third-zone --node-groups three-sizes`: the third zone has to be bought, and one
-    search pod beside a web server fills a node of four cpu, where an order by the largest pod first fills
+    Two zones of one node each, and almost no free capacity. Six pending web servers must be spread over
+    three zones, and two search pods need separate nodes in zone a. Choose new nodes with `kubestow
+    provision provision-third-zone --node-groups three-sizes`: the third zone needs nodes, and a search
+    pod and a web server together fill a node of four cpu. Packing the largest pod first instead fills
     small nodes with web servers and buys others for the search.
   source: "written for kubestow; docs/provision.md walks through it"
   greedy: >-

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 _MANY: Final = 100_000
 _MOST_OBJECTS: Final = 500_000
 
-_NODES: Final = Knob(name="nodes", default=6, unit="nodes", least=1, most=_MANY, about="How many nodes.")
+_NODES: Final = Knob(name="nodes", default=6, unit="nodes", least=1, most=_MANY, about="Number of nodes.")
 _PODS: Final = Knob(
     name="pods_per_node", default=3, unit="pods", least=1, most=1000, about="Pending pods per node."
 )
@@ -49,7 +49,7 @@ _HETEROGENEITY: Final = Knob(
     name="heterogeneity",
     default=0.5,
     unit="share",
-    about="Probability that a node is half or twice as large as others, either as likely.",
+    about="Probability that a node is half or twice the usual size, each equally likely.",
 )
 _PRIORITIES: Final = Knob(
     name="priorities",
@@ -60,7 +60,10 @@ _PRIORITIES: Final = Knob(
     about="Priorities of pending pods, uniform over 100, 200, ...; running pods have 0.",
 )
 _IN_USE: Final = Knob(
-    name="in_use", default=0.3, unit="share", about="Share of each node's cpu that running pods fill up to."
+    name="in_use",
+    default=0.3,
+    unit="share",
+    about="Fraction of each node's CPU that running pods use at most.",
 )
 _DENSITY: Final = Knob(
     name="density", default=0.7, unit="share", about="Probability that an app has the constraint."
@@ -158,11 +161,9 @@ FAMILIES: Final[Mapping[str, Family]] = {
             title="Gangs that request devices and must each fit in one rack",
             make=racks,
             knobs=(
-                Knob(name="racks", default=3, unit="racks", least=1, most=1000, about="How many racks."),
-                replace(_NODES, default=2, most=1000, about="Nodes of a rack."),
-                Knob(
-                    name="devices", default=2, unit="devices", least=1, most=128, about="Devices of a node."
-                ),
+                Knob(name="racks", default=3, unit="racks", least=1, most=1000, about="Number of racks."),
+                replace(_NODES, default=2, most=1000, about="Nodes per rack."),
+                Knob(name="devices", default=2, unit="devices", least=1, most=128, about="Devices per node."),
                 Knob(
                     name="gangs",
                     default=3,
@@ -262,7 +263,7 @@ FAMILIES: Final[Mapping[str, Family]] = {
             knobs=(
                 *_SIZES,
                 _DENSITY,
-                Knob(name="devices", default=2, unit="cards", least=1, most=8, about="Cards of a node."),
+                Knob(name="devices", default=2, unit="cards", least=1, most=8, about="Cards per node."),
                 Knob(
                     name="sharing",
                     default="shared",
@@ -324,7 +325,7 @@ def family_of(name: str) -> Family:
         Where there is none.
     """
     if name not in FAMILIES:
-        raise KubestowError(f"there is no family '{name[:40]}'; there are {', '.join(FAMILIES)}")
+        raise KubestowError(f"there is no family '{name[:40]}'; choose from {', '.join(FAMILIES)}")
     return FAMILIES[name]
 
 

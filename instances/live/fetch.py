@@ -66,7 +66,7 @@ class Fetch:
         KubestowError
             If the cluster does not answer, or does not let nodes or pods be listed.
         """
-        self._watch("asking the cluster what it serves")
+        self._watch("discovering API resources")
         served = discover(self._client)
         there = {item.asked.kind for item in served}
         if not there.issuperset(_ESSENTIAL):
@@ -79,8 +79,8 @@ class Fetch:
         )
         if self._namespace:
             self.notes.append(
-                "only objects of one namespace were asked for: pods of other namespaces take no room here, "
-                "and their budgets, claims and affinities play no part"
+                "only one namespace was listed: the capacity, budgets, claims and affinities of pods "
+                "in other namespaces are ignored"
             )
         for item in served:
             yield from self._list(item)
@@ -110,8 +110,7 @@ class Fetch:
             self._refused(served, error)
         if torn:
             self.notes.append(
-                f"the list of {asked.resource} took longer than the cluster remembers: its parts are of "
-                "different moments"
+                f"the continue token expired while listing {asked.resource}: its pages may be inconsistent"
             )
 
     def _refused(self, served: Served, error: Refused) -> None:
@@ -121,12 +120,9 @@ class Fetch:
             self.unserved.append(asked.kind)
             return
         if error.status != _FORBIDDEN:
-            raise KubestowError(f"the cluster does not list {name}: {error}")
-        words = f"the user of kubectl may not list {name}"
+            raise KubestowError(f"cannot list {name}: {error}")
+        words = f"the kubectl user may not list {name}"
         if asked.kind in _ESSENTIAL:
-            raise KubestowError(f"{words}: verb list is needed on {name} ({ROLE})")
+            raise KubestowError(f"{words}: grant the list verb on {name} ({ROLE})")
         self.forbidden.append(name)
-        self.notes.append(
-            f"{words}, so the snapshot has none, as if there were none in the cluster: verb list is needed "
-            f"({ROLE})"
-        )
+        self.notes.append(f"{words}, so the snapshot omits them: grant the list verb ({ROLE})")

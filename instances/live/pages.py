@@ -56,7 +56,7 @@ def pages(client: Client, path: str) -> Iterator[Page]:
                 raise
             begun += 1
             if begun > _BEGINNINGS:
-                raise KubestowError(f"{path}: the cluster forgot the list {_BEGINNINGS} times") from None
+                raise KubestowError(f"{path}: the continue token expired {_BEGINNINGS} times") from None
             token = _token(error.document)
             torn = True
             tokens.clear()
@@ -71,7 +71,7 @@ def pages(client: Client, path: str) -> Iterator[Page]:
             return
         idle = 0 if new else idle + 1
         if token in tokens or idle > number - idle + _IDLE:
-            raise KubestowError(f"{path}: the list has no end: page {number} leads back to an earlier one")
+            raise KubestowError(f"{path}: pagination loops: page {number} leads back to an earlier one")
         tokens.add(token)
 
 

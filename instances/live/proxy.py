@@ -76,7 +76,7 @@ class Proxy:
             If the proxy has ended.
         """
         if self._process.poll() is not None:
-            raise KubestowError(f"kubectl proxy has ended: {self.complaint()}")
+            raise KubestowError(f"kubectl proxy exited: {self.complaint()}")
         return SocketConnection(self._path)
 
     def wait(self) -> None:
@@ -92,7 +92,7 @@ class Proxy:
         with selectors.DefaultSelector() as selector:
             selector.register(out, selectors.EVENT_READ)
             if not selector.select(START_SECONDS):
-                raise KubestowError(f"kubectl proxy has not started within {START_SECONDS:.0f} s")
+                raise KubestowError(f"kubectl proxy did not start within {START_SECONDS:.0f} s")
         if out.readline():
             return
         self._process.wait()

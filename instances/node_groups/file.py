@@ -142,7 +142,7 @@ class _Group:
                 return dict.fromkeys(places, _whole(value))
             for zone in value:
                 if zone not in zones:
-                    raise ValueError(f"{zone!r} is none of its zones")
+                    raise ValueError(f"{zone!r} is not one of its zones")
             return {zone: _whole(number) for zone, number in value.items()}
 
         usual: dict[str, int] = {}

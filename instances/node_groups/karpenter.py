@@ -56,7 +56,7 @@ def _type(section: Section) -> Iterator[Offer]:
         for requirement in (*offering.sections("Requirements"), *offering.sections("requirements")):
             key, values = requirement.text("key"), requirement.texts("values")
             if requirement.text("operator", "In") != "In" or len(values) != 1:
-                raise requirement.fault("values", "must be one value that the offering is in (operator In)")
+                raise requirement.fault("values", "must have operator In and exactly one value")
             where[key] = values[0]
             requirement.close()
         offering.close()

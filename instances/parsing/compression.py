@@ -37,12 +37,12 @@ def unpack(name: str, content: bytes) -> bytes:
             try:
                 parts.append(member.decompress(piece))
             except zlib.error:
-                raise InputError(name, "", "", "is not whole gzip data") from None
+                raise InputError(name, "", "", "is truncated or damaged gzip data") from None
             piece = member.unused_data
             size += len(parts[-1])
             if size > min(MAX_UNPACKED, unpacked_limit(start + _PIECE)):
-                message = f"gzip data that unpacks to {size // _MIB} MiB and more is too much to read"
+                message = f"gzip data is too large: it unpacks to at least {size // _MIB} MiB"
                 raise InputError(name, "", "", message)
     if not member.eof:
-        raise InputError(name, "", "", "is not whole gzip data")
+        raise InputError(name, "", "", "is truncated or damaged gzip data")
     return b"".join(parts)

@@ -88,7 +88,7 @@ def as_utf8(file: str, content: bytes) -> bytes:
         content = _without_logs(file, content if encoding == "utf-8" else content.decode(encoding).encode())
         return content if _is_utf8(content) else content.decode().encode()
     except UnicodeDecodeError as error:
-        raise InputError(file, "", "", f"is not text in UTF-8: byte {error.start} cannot be read") from None
+        raise InputError(file, "", "", f"is not valid UTF-8: byte {error.start} cannot be decoded") from None
 
 
 def _without_logs(file: str, content: bytes) -> bytes:

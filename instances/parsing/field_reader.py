@@ -63,7 +63,7 @@ class Section:
         for name in self._raw:
             if name not in self._read:
                 known = ", ".join(sorted(self._read))
-                raise self.fault(str(name), f"unknown field; known are {known}")
+                raise self.fault(str(name), f"unknown field; choose from {known}")
 
     def has(self, field: str) -> bool:
         """Whether a field is there."""
@@ -102,7 +102,7 @@ class Section:
 
         def parse(value: Any) -> float:
             if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 <= value < 1e12:
-                raise ValueError(f"must be a number from 0 on, not {value!r}")
+                raise ValueError(f"must be a non-negative number, not {value!r}")
             return float(value)
 
         found: float = self.given(field, parse, usual)
@@ -114,7 +114,7 @@ class Section:
         def parse(value: Any) -> int:
             seconds = parse_duration(value)
             if not isfinite(seconds) or not 0 <= seconds < 1e9:
-                raise ValueError("must be a time from 0s on")
+                raise ValueError("must be a non-negative duration")
             return round(seconds * SECOND)
 
         found: int = self.given(field, parse, usual)

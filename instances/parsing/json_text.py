@@ -151,7 +151,7 @@ def _reason(error: orjson.JSONDecodeError) -> str:
     if position >= len(text.rstrip()):
         return "it ends too early"
     if "depth" in error.msg or "ecursion" in error.msg:
-        return "it is nested too deeply; maps and lists go 1024 levels deep at the most"
+        return "it is nested too deeply; the limit is 1024 levels"
     if "after document" in error.msg or "trailing content" in error.msg:
-        return "something follows the document"
+        return "unexpected data follows the document"
     return error.msg

@@ -243,9 +243,7 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
             file, place, "", "is not a Kubernetes object (a map with apiVersion, kind and metadata)"
         )
     if "instance" in document and "kind" not in document:
-        raise InputError(
-            file, place, "", "is an answer of kubestow, not the Kubernetes objects that it was made from"
-        )
+        raise InputError(file, place, "", "is a kubestow result; expected Kubernetes objects")
     if not document.get("kind") and (
         is_stored(document) or (isinstance(file, MemberName) and "apiVersion" not in document)
     ):
@@ -257,7 +255,7 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
         if value in (None, ""):
             raise InputError(file, place, field, "required")
         if not isinstance(value, str):
-            raise InputError(file, place, field, f"must be text, not {value!r}")
+            raise InputError(file, place, field, f"must be a string, not {value!r}")
     kind, version = document["kind"], document["apiVersion"]
     items = document.get("items", ())
     if not kind.endswith("List") or not (kind == "List" or "items" in document):

@@ -61,18 +61,18 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
         heading = [_column(cell) for cell in next(filter(None, reader), [])]
         missing = [column for column in columns if column not in heading]
         if missing:
-            raise InputError(path, f"row {start + 1}", missing[0], "no such column in the heading")
+            raise InputError(path, f"row {start + 1}", missing[0], "no such column in the header")
         for cells in reader:
             if "".join(cells).strip() in ("", "```"):  # or the end of a Markdown code block
                 continue
             row = Row(path, reader.line_num, dict(zip(heading, cells, strict=False)))
             if len(cells) != len(heading):
-                row.refuse("", f"has {len(cells)} cells where the heading has {len(heading)}")
+                row.refuse("", f"has {len(cells)} cells but the header has {len(heading)}")
             key = row.text(name) if name else str(reader.line_num)
             if not key:
                 row.refuse(name, "required")
             if key in seen:
-                row.refuse(name, f"{key!r} is there already, in row {seen[key]}")
+                row.refuse(name, f"{key!r} already appears in row {seen[key]}")
             seen[key] = reader.line_num
             yield row
     except csv.Error as error:

@@ -80,7 +80,7 @@ def tagged(tag: str, text: str) -> Any:
     what, types = _TYPES[kind]
     value = plain(text)
     if not isinstance(value, types) or (isinstance(value, bool) and kind != "bool"):
-        raise ValueError(f"{text[:_SHOWN]!r} is not {what}, as !!{kind} says")
+        raise ValueError(f"{text[:_SHOWN]!r} is not {what}, which !!{kind} requires")
     return value
 
 
@@ -101,7 +101,7 @@ def key(text: str) -> str:
         return _shortest(value)
     if isinstance(value, int) and value < 2**63:
         return str(value)
-    raise ValueError(f"a key must be text, not {text[:_SHOWN] or 'nothing'}")
+    raise ValueError(f"a key must be a string, not {text[:_SHOWN] or 'nothing'}")
 
 
 @lru_cache(maxsize=1 << 16)

@@ -62,7 +62,7 @@ class UnknownFields:
             where, found = self._first[kind]
             often = "" if number == 1 else f" (and {number - 1} more like it)"
             hint = f"; did you mean {found.nearest}?" if found.nearest else ""
-            lines.append(f"{where}: {found.path}: an unknown field, which is ignored{often}{hint}")
+            lines.append(f"{where}: {found.path}: unknown field ignored{often}{hint}")
         if len(self._count) > _MOST_NOTES:
             lines.append(f"{len(self._count) - _MOST_NOTES} other unknown fields are ignored, too")
         return lines
@@ -81,7 +81,7 @@ def explained(error: InputError, model: type[BaseModel], raw: Mapping[str, Any])
     for found in unknown_fields(model, raw):
         at = found.path.rpartition(".")
         if at[0] == where[0] and found.nearest == where[2]:
-            message = f"required; there is {at[2]}, which is unknown"
+            message = f"required; found the unknown field {at[2]}"
             return InputError(error.file, error.object, error.field, message)
     return error
 

@@ -118,13 +118,13 @@ class _Document:
     def _alias(self, event: Any) -> Any:
         value = self._anchors.get(event.anchor, self)
         if value is self:
-            problem = f"the alias *{event.anchor} names no anchor before it"
+            problem = f"the alias *{event.anchor} refers to an undefined anchor"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
         if value is _OPEN:
             raise yaml.MarkedYAMLError(problem="a recursive alias", problem_mark=event.start_mark)
         self._repeated += self._sizes[event.anchor]
         if not _is_moderate(self._repeated, self._read + self._repeated):
-            problem = f"aliases repeat too much: {self._repeated} values, where {self._read} are written"
+            problem = f"excessive alias expansion: {self._repeated} values from {self._read} in the file"
             raise _Fault(problem=problem, problem_mark=event.start_mark)
         return value
 
@@ -161,7 +161,7 @@ class _Document:
                 raise yaml.MarkedYAMLError(problem=str(error), problem_mark=mark) from None
         value = self._value(event)
         if not isinstance(value, str):
-            raise yaml.MarkedYAMLError(problem="a key must be text", problem_mark=mark)
+            raise yaml.MarkedYAMLError(problem="a key must be a string", problem_mark=mark)
         return value
 
     def _parts(self) -> list[dict[str, Any]]:

@@ -75,9 +75,11 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
     instance, files = section.text("instance", ""), section.texts("files")
     objects = section.list_of("objects")
     if "" in files:
-        raise section.fault(f"files[{files.index('')}]", "is no file or folder; the scenario's own is '.'")
+        raise section.fault(
+            f"files[{files.index('')}]", "is not a file or folder; use '.' for the scenario's folder"
+        )
     if instance and (files or objects):
-        raise section.fault("instance", "is the whole cluster; files and objects cannot be given as well")
+        raise section.fault("instance", "cannot be combined with files or objects")
     nodes = [node for each in section.sections("nodes") for node in _equal_nodes(each)]
     section.close()
     if instance and nodes:

@@ -50,9 +50,11 @@ def _put(section: Section, groups: set[str]) -> Action:
     for index, raw in enumerate(section.list_of("add")):
         item = object_in(section, raw, f"add[{index}]")
         if not isinstance(item, KubeObject):
-            raise section.fault(f"add[{index}]", "a scheduler's configuration cannot change on the way")
+            raise section.fault(
+                f"add[{index}]", "the scheduler configuration cannot change during a simulation"
+            )
         if pods_of(item) > MOST_PODS:
-            raise section.fault(f"add[{index}]", f"would have {pods_of(item)} pods; {MOST_PODS} is the most")
+            raise section.fault(f"add[{index}]", f"would have {pods_of(item)} pods; the limit is {MOST_PODS}")
         found.append(item)
     return Put(tuple(found))
 
@@ -102,7 +104,7 @@ def _stock(section: Section, field: str, groups: set[str], *, out: bool) -> Acti
     name = section.text(field)
     if name not in groups:
         known = ", ".join(sorted(groups)) or "none"
-        raise section.fault(field, f"there is no node group {name!r}; there are: {known}")
+        raise section.fault(field, f"there is no node group {name!r}; available: {known}")
     return Stock(name, out=out)
 
 
@@ -130,7 +132,7 @@ def _arrivals(section: Section, groups: set[str]) -> Action:
         raise inner.fault("rate", "must be more than 0 (pods a second)")
     expected = found.rate * (found.lasts / SECOND)
     if not expected <= MOST_PODS:
-        raise inner.fault("rate", f"would bring {expected:.4g} pods; {MOST_PODS} is the most")
+        raise inner.fault("rate", f"would create {expected:.4g} pods; the limit is {MOST_PODS}")
     if not kinds:
         raise inner.fault("pods", "required")
     return found

@@ -117,9 +117,7 @@ class _Loader:
         refuse_unknown_nodes(sections, events, snapshot, autoscaler)
         if trace is not None:
             if not (self._other_cluster or snapshot.nodes or autoscaler or sections):
-                raise own.fault(
-                    "nodes", "none are there: a trace has no nodes of its own, give those it runs on"
-                )
+                raise own.fault("nodes", "no nodes: a trace has no nodes of its own, so specify them here")
             events += trace.events
             snapshot = replace(snapshot, notes=(*snapshot.notes, *trace.notes))
         scenario = Scenario(

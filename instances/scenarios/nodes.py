@@ -42,14 +42,12 @@ def refuse_unknown_nodes(
         if isinstance(action, Zone) and (action.key, action.value) not in labels:
             field = "zoneDown" if action.dark else "zoneUp"
             label = f"{action.key}={action.value}"
-            raise section.fault(
-                field, f"no node has the label {label}: none in the cluster, and none is added"
-            )
+            raise section.fault(field, f"no initial or added node has the label {label}")
         if not isinstance(action, (Cordon, Drain)) or action.node in known:
             continue
         ordered = re.fullmatch(r"(.+)-\d+", action.node)
         if ordered is None or ordered[1] not in groups:
             field = "drain" if isinstance(action, Drain) else "cordon" if action.on else "uncordon"
             raise section.fault(
-                field, f"there is no node {action.node!r}: not in the cluster, and nothing adds it"
+                field, f"there is no node {action.node!r} in the cluster, and no event adds it"
             )

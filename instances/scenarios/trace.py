@@ -72,7 +72,7 @@ def _objects(items: Iterable[Item], file: str) -> Iterator[KubeObject]:
         item = one_object(model, raw, file)
         assert isinstance(item, KubeObject)
         if pods_of(item) > MOST_PODS:
-            words = f"would have {pods_of(item)} pods; {MOST_PODS} is the most"
+            words = f"would have {pods_of(item)} pods; the limit is {MOST_PODS}"
             raise InputError(file, title(item), "spec", words)
         yield item
 

@@ -40,9 +40,9 @@ def new_suite(
     path, known = files_of(argument)
     for each in (path, known):
         if each.exists():
-            raise KubestowError(f"{argument}: {each} is there already; `kubestow regress run` works with it")
+            raise KubestowError(f"{argument}: {each} already exists; use `kubestow regress run`")
     if "-" in instances:
-        raise KubestowError("standard input (-) cannot be read again; a suite is made of files")
+        raise KubestowError("a suite requires files, not standard input (-)")
     document: dict[str, Any] = {"kind": KIND}
     if kube_version is not None:
         document["kubeVersion"] = kube_version.value

@@ -67,7 +67,7 @@ def _tier(section: Section) -> KnownTier:
     if (right := sense_of(tier.name)) not in (None, tier.sense):
         raise section.fault("sense", f"must be {right} for the tier {tier.name}, not {tier.sense!r}")
     if tier.bound is not None and is_beyond(tier.sense, tier.value, tier.bound):
-        raise section.fault("bound", f"the value {tier.value} is beyond it")
+        raise section.fault("bound", f"the value {tier.value} violates this bound")
     return tier
 
 

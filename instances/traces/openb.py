@@ -103,7 +103,7 @@ def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) ->
         random.Random(f"openb/nodes/{options.shuffle}").shuffle(nodes)
         random.Random(f"openb/pods/{options.shuffle}").shuffle(pods)
     if options.nodes is not None and options.nodes > len(nodes):
-        raise InputError(node_table[0], "", "", f"has {len(nodes)} nodes, not the {options.nodes} asked for")
+        raise InputError(node_table[0], "", "", f"has {len(nodes)} nodes, not the {options.nodes} requested")
     if options.pods and not pods:
         raise InputError(pod_table[0], "", "", "has no pods to repeat")
     taken = [pods[k % len(pods)].again(k // len(pods)) for k in range(options.pods or len(pods))]

@@ -61,7 +61,7 @@ class OpenbOptions:
             if name in ("nodes", "pods", "shuffle"):
                 chosen[name] = _count(name, value, least=0 if name == "shuffle" else 1)
                 if name == "pods" and chosen[name] > MOST_PODS:
-                    raise KubestowError(f"{name}={value}: {MOST_PODS} is the most")
+                    raise KubestowError(f"{name}={value}: the limit is {MOST_PODS}")
             elif name in _CHOICES:
                 if value not in _CHOICES[name]:
                     wanted = " or ".join(_CHOICES[name])
@@ -69,7 +69,7 @@ class OpenbOptions:
                 chosen[name] = _CHOICES[name][value]
             else:
                 known = ", ".join(("nodes", "pods", "shuffle", *_CHOICES))
-                raise KubestowError(f"unknown option '{name}'; known are {known}")
+                raise KubestowError(f"unknown option '{name}'; choose from {known}")
         return cls(**chosen)
 
 
@@ -81,5 +81,5 @@ _CHOICES: Final[Mapping[str, Mapping[str, Any]]] = {
 
 def _count(name: str, value: str, least: int) -> int:
     if not value.isascii() or not value.isdigit() or len(value) > 9 or int(value) < least:
-        raise KubestowError(f"{name}={value[:40]}: the value must be an integer from {least}")
+        raise KubestowError(f"{name}={value[:40]}: the value must be an integer of at least {least}")
     return int(value)

@@ -126,7 +126,7 @@ class TraceReader:
             self._begun, self.start = True, raw["ts"]
         at = (raw["ts"] - self.start) * SECOND
         if at < self.end:
-            raise InputError(self._name, "", f"{place}.ts", "must not be before the event before it")
+            raise InputError(self._name, "", f"{place}.ts", "must not be earlier than the previous event")
         self.end = at
         applied, deleted = (
             tuple(self._items(raw, field, place)) for field in ("applied_objs", "deleted_objs")

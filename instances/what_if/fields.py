@@ -85,7 +85,7 @@ def _put(raw: Any, path: list[str | int], value: Any, told: str) -> None:
         else:
             here[last] = value
     elif not isinstance(here, dict):
-        raise KubestowError(f"{told}: {last!r} is not below a map")
+        raise KubestowError(f"{told}: {last!r} is not inside a map")
     elif value is None:
         here.pop(last, None)
     else:
@@ -100,7 +100,7 @@ def _child(here: Any, step: str | int, empty: Any, told: str) -> Any:
             here.append(empty)
         return here[step]
     if not isinstance(here, dict):
-        raise KubestowError(f"{told}: {step!r} is not below a map")
+        raise KubestowError(f"{told}: {step!r} is not inside a map")
     if here.get(step) is None:
         here[step] = empty
     return here[step]
@@ -123,7 +123,7 @@ def _replaced(changed: Changed, old: Any, raw: Mapping[str, Any]) -> Changed:
     """Put the object that a raw one says in another's place."""
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
-        raise KubestowError(f"{title(old)}: {unknown.path}: an unknown field{hint}")
+        raise KubestowError(f"{title(old)}: {unknown.path}: unknown field{hint}")
     new = read(type(old), raw, "")
     if (new.kind, new.key) != (old.kind, old.key):
         raise KubestowError(f"{title(old)}: kind, name and namespace cannot change")
@@ -132,9 +132,9 @@ def _replaced(changed: Changed, old: Any, raw: Mapping[str, Any]) -> Changed:
         new = _admitted(changed, old, new)
     notes = list(changed.notes)
     if new == old:
-        notes.append(f"{title(old)}: nothing that a round depends on is changed")
+        notes.append(f"{title(old)}: the change does not affect scheduling")
     elif old.kind in _TEMPLATED and new.spec.template != old.spec.template:
-        notes.append(f"{title(old)}: the template holds for pods to come; those that are there keep theirs")
+        notes.append(f"{title(old)}: the template applies to new pods only; existing pods are unchanged")
         originals = {(old.kind, old.key): old.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
     return replace(

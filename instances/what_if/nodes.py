@@ -63,7 +63,7 @@ def nodes_of_zone(changed: Changed, change: ZoneDown | Outage) -> KeysView[str]:
     if not nodes:
         values = sorted({node.metadata.labels.get(change.key, "") for node in changed.snapshot.nodes} - {""})
         known = ", ".join(values) or "none"
-        raise KubestowError(f"no node has the label {change.key}={change.value}; there are: {known}")
+        raise KubestowError(f"no node has the label {change.key}={change.value}; available: {known}")
     return dict.fromkeys(node.name for node in nodes).keys()
 
 
@@ -166,11 +166,11 @@ def add(changed: Changed, change: AddNodes, original: Snapshot, groups: Snapshot
         known = {node.name: node for node in groups.nodes} if groups is not None else {}
         if groups is None or group not in known:
             names = ", ".join(sorted(known)) or "none"
-            words = f"there are: {names} (or {LIKE}NODE, as a node of the input)"
+            words = f"available: {names} (or {LIKE}NODE, to copy a node)"
             raise KubestowError(f"there is no node group {group!r}; {words}")
         template, source = groups, known[group]
     if not 1 <= change.count <= MOST_NODES:
-        raise KubestowError(f"{change.count} nodes cannot be added; from 1 to {MOST_NODES} can")
+        raise KubestowError(f"cannot add {change.count} nodes; the count must be from 1 to {MOST_NODES}")
     snapshot = changed.snapshot
     taken = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
     free = (name for k in count(1) if (name := f"{group}-new-{k}") not in taken)

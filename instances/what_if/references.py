@@ -75,7 +75,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
     place = _places().get(kind.lower())
     if place is None or not key.strip("/"):
-        raise KubestowError(f"{reference!r} names no object; such as deploy/web or pod/shop/web-0 do")
+        raise KubestowError(f"{reference!r} is not an object reference, such as deploy/web or pod/shop/web-0")
     model, field = place
     own = model.model_fields["kind"].default
     if kinds and own not in kinds:
@@ -88,7 +88,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     if not found:
         raise KubestowError(f"there is no {own} {key} in the input")
     if len(found) > 1:
-        raise KubestowError(f"{reference!r} can be {' or '.join(title(item) for item in found)}")
+        raise KubestowError(f"{reference!r} is ambiguous: {' or '.join(title(item) for item in found)}")
     return found[0]
 
 

@@ -35,7 +35,9 @@ def scale(changed: Changed, change: ScaleWorkload) -> Changed:
     """Give a workload another number of copies."""
     snapshot = changed.snapshot
     if not 0 <= change.replicas <= MOST_PODS:
-        raise KubestowError(f"{change.replicas} copies cannot be had; from 0 to {MOST_PODS} can")
+        raise KubestowError(
+            f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MOST_PODS}"
+        )
     old = find(snapshot, change.workload, _SCALABLE)
     _refuse_owned(snapshot, old)
     field = "parallelism" if isinstance(old, Job) else "replicas"
@@ -62,7 +64,7 @@ def _refuse_owned(snapshot: Snapshot, item: KubeObject) -> None:
     if owner is not None and owner.kind == "Deployment":
         key = f"{item.namespace}/{owner.name}"
         if any(parent.key == key for parent in snapshot.deployments):
-            raise KubestowError(f"{title(item)} is kept at its number by Deployment {key}: scale that")
+            raise KubestowError(f"{title(item)} is managed by Deployment {key}; scale that instead")
 
 
 def _surplus(snapshot: Snapshot, item: Any) -> list[str]:

@@ -109,7 +109,7 @@ class Catalogue:
         bought = [(offer, n) for offer, n in zip(self.offers, counts, strict=True) if n]
         return ChangeSet(
             name="purchase",
-            title="The nodes are bought",
+            title="Add the purchased nodes",
             node_groups=tuple(item for offer, _ in bought for item in offer.objects),
             changes=tuple(AddNodes(offer.name, n) for offer, n in bought),
         )
@@ -133,7 +133,7 @@ def in_millionths(price: float | str, most: int = MOST_OF_A_NODE) -> int:
     except ArithmeticError:
         raise ValueError(f"must be a number, not {price!r}") from None
     if not found.is_finite() or found < 0:
-        raise ValueError(f"must be a number from 0 up, not {price!r}")
+        raise ValueError(f"must be a non-negative number, not {price!r}")
     if found > most:
         raise ValueError(f"must be at most {most:,}, not {price!r}")
     return int((found * MILLION).to_integral_value(rounding=ROUND_HALF_EVEN))

@@ -92,9 +92,9 @@ class StudyPart(BaseModel):
 
 def _time(value: Any) -> str:
     if not isinstance(value, str):
-        raise ValueError(f"must be a time such as 90s, not {value!r}")
+        raise ValueError(f"must be a duration such as 90s, not {value!r}")
     if not 0 <= parse_duration(value) < 1e9:
-        raise ValueError(f"must be a time from 0s on, not {value!r}")
+        raise ValueError(f"must be a non-negative duration, not {value!r}")
     return value
 
 
@@ -181,7 +181,7 @@ class Source(StudyPart):
             word = fields[name].alias or name
             origins = _GOES_WITH.get(word, said)
             if said[0] not in origins:
-                raise ValueError(f"{word} goes with {' and '.join(origins)} only")
+                raise ValueError(f"{word} applies only to {' and '.join(origins)}")
         if self.trace is not None and self.cluster is None:
             raise ValueError("a trace has no nodes of its own: set cluster to supply them")
         if self.at and self.every is not None:
@@ -296,8 +296,8 @@ class StudyFile(StudyPart):
         for what, names in (
             ("schedulers", tuple(s if isinstance(s, str) else s.name for s in self.schedulers)),
             ("seeds", self.seeds),
-            ("names of variants", tuple(variant.name for variant in self.variants)),
+            ("variant names", tuple(variant.name for variant in self.variants)),
         ):
             if len(set(names)) < len(names):
-                raise ValueError(f"{what} must differ")
+                raise ValueError(f"{what} must be unique")
         return self

@@ -129,7 +129,7 @@ class FeatureGates:
                 unmodelled.add(name)
             elif name not in KNOWN_GATES:
                 known = ", ".join(sorted(KNOWN_GATES))
-                raise KubestowError(f"--feature-gates: unknown gate '{name}'; known are {known}")
+                raise KubestowError(f"--feature-gates: unknown gate '{name}'; choose from {known}")
             if not sep or value.lower() not in ("true", "false"):
                 raise KubestowError(f"--feature-gates: {name}={value}: the value must be true or false")
             off.discard(name)

@@ -36,7 +36,7 @@ class KubeVersion(StrEnum):
             if spelt is not None and spelt[1] == version.value:
                 return version
         known = ", ".join(version.value for version in cls)
-        raise KubestowError(f"{option}: {text!r} is not a release that is known; known are {known}")
+        raise KubestowError(f"{option}: {text!r} is not a supported release; choose from {known}")
 
 
 DEFAULT_KUBE_VERSION = KubeVersion.V1_36

@@ -177,7 +177,7 @@ def format_quantity(quantity: Fraction) -> str:
     power = 0
     while quantity.denominator != 1:
         if quantity.denominator % 2 and quantity.denominator % 5:
-            raise ValueError(f"{quantity} has no finite decimal spelling")
+            raise ValueError(f"{quantity} has no finite decimal representation")
         quantity *= 10
         power += 1
     return f"{quantity.numerator}e-{power}"

@@ -88,6 +88,6 @@ def parse_version(text: str, *, normalize: bool = False) -> Version:
         raise ValueError(f"{text!r} is not a semantic version (such as 1.2.3 or 2.0.0-rc.1)")
     major, minor, patch = (int(part) for part in match.groups()[:3])
     if max(major, minor, patch) > _LARGEST:
-        raise ValueError(f"{text!r} is no semantic version: a number is out of range")
+        raise ValueError(f"{text!r} is not a semantic version: a number is out of range")
     pre = tuple(_identifier(part) for part in match[4].split(".")) if match[4] else ()
     return Version(major, minor, patch, pre)

@@ -58,14 +58,12 @@ DOCUMENTS: Final = {
     "what-if": Document("What if", "kubestow what-if -o json", WhatIf),
     "study": Document("Study", "kubestow study -o json", Study),
     "regression": Document("Regression", "kubestow regress check -o json", Regression),
-    "study-session": Document(
-        "Session of a study", "kubestow study STUDY.yaml --into DIR -o json", StudySession
-    ),
-    "study-report": Document("Statistics of a study", "kubestow study-report -o json", StudyReport),
+    "study-session": Document("Study session", "kubestow study STUDY.yaml --into DIR -o json", StudySession),
+    "study-report": Document("Study statistics", "kubestow study-report -o json", StudyReport),
     "simulation": Document("Simulation", "kubestow simulate -o json", SimulationSummary),
     "trace": Document("Trace", "kubestow trace -o json", Trace),
     "hint": Document("Hint", "kubestow hints -o json", HintVerdict),
-    "queue": Document("Queue, an item of the list", "kubestow queue -o json", QueueReplay),
+    "queue": Document("Queue replay (one list item)", "kubestow queue -o json", QueueReplay),
 }
 """By the name of the schema."""
 

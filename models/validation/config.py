@@ -105,7 +105,7 @@ def _shape_faults(shape: Sequence[UtilizationShapePoint], path: str) -> Faults:
         yield from within(point.utilization, 0, 100, f"{path}[{index}].utilization")
         yield from within(point.score, 0, 10, f"{path}[{index}].score")
         if index and point.utilization <= shape[index - 1].utilization:
-            yield Fault(f"{path}[{index}].utilization", "must be greater than that of the point before")
+            yield Fault(f"{path}[{index}].utilization", "must be greater than that of the previous point")
 
 
 def _spread_args_faults(args: PodTopologySpreadArgs, path: str) -> Faults:
@@ -116,7 +116,7 @@ def _spread_args_faults(args: PodTopologySpreadArgs, path: str) -> Faults:
     for index, constraint in enumerate(args.default_constraints):
         if constraint.label_selector is not None:
             yield Fault(
-                f"{where}[{index}].labelSelector", "must be left out: it comes from each pod's owners"
+                f"{where}[{index}].labelSelector", "must be omitted: it is derived from each pod's owners"
             )
     timeout = args.node_provisioning_timeout
     if timeout is not None and timeout < 0:

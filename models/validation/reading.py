@@ -23,7 +23,7 @@ _EXPECTED = {
     "float_type": "must be a number",
     "float_parsing": "must be a number",
     "bool_type": "must be true or false",
-    "string_type": "must be text (in quotes)",
+    "string_type": "must be a string (in quotes)",
     "tuple_type": "must be a list",
     "dict_type": "must be a map",
     "model_type": "must be a map",

@@ -42,7 +42,9 @@ def priority_class_faults(item: PriorityClass) -> Faults:
         if item.value != value:
             yield Fault("value", f"must be {value} for {item.name}, not {item.value}")
     elif item.name.startswith("system-"):
-        yield Fault("metadata.name", "must not start with system-, which is kept for the built-in classes")
+        yield Fault(
+            "metadata.name", "must not start with system-, which is reserved for the built-in classes"
+        )
     else:
         yield from _user_priority_faults(item.value, "value")
     guard = item.allow_disruption_by_priority_greater_than_or_equal
@@ -62,7 +64,7 @@ def _policy_faults(policy: SchedulingPolicy, path: str, *, composite: bool = Fal
             yield Fault(f"{path}.gang.{name}", "required")
         yield from at_least(count, 1, f"{path}.gang.{name}")
     if policy.basic is not None and composite and policy.basic.desired_count is not None:
-        yield Fault(f"{path}.basic.desiredCount", "is for pod groups, not for groups of groups")
+        yield Fault(f"{path}.basic.desiredCount", "is for pod groups, not for composite pod groups")
     if policy.basic is not None:
         yield from at_least(policy.basic.desired_count, 1, f"{path}.basic.desiredCount")
 
@@ -76,9 +78,9 @@ def _group_faults(spec: GroupSpec, path: str, *, composite: bool = False) -> Fau
         where = f"{path}.schedulingConstraints.topology[{index}]"
         yield from required_text(item.key, f"{where}.key")
         if composite and item.mode != "Required":
-            yield Fault(f"{where}.mode", f"must be Required for a group of groups, not {item.mode!r}")
+            yield Fault(f"{where}.mode", f"must be Required for a composite pod group, not {item.mode!r}")
     if composite and spec.resource_claims:
-        yield Fault(f"{path}.resourceClaims", "is for pod groups, not for groups of groups")
+        yield Fault(f"{path}.resourceClaims", "is for pod groups, not for composite pod groups")
     yield from at_most_items(len(spec.resource_claims), 4, f"{path}.resourceClaims")
     yield from pod_claim_faults(spec.resource_claims, f"{path}.resourceClaims")
     if not spec.priority_class_name or spec.priority_class_name not in SYSTEM_PRIORITIES:

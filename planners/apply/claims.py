@@ -39,7 +39,7 @@ class Claims:
             consumers[:] = [consumer for consumer in consumers if consumer.get("uid") != pod.uid]
             if not consumers and key in self._allocated:
                 self._allocated.discard(key)
-                words = f"wait until resource claim {key} has no devices"
+                words = f"wait until resource claim {key} is deallocated"
                 yield awaited(number, words, self._place(key), "deallocated", self._claims[key].uid)
 
     def deallocated(self, number: int, key: str) -> Iterator[Request]:
@@ -53,7 +53,7 @@ class Claims:
         ]
         self._consumers[key] = []
         self._allocated.discard(key)
-        words = f"take the devices of resource claim {key} back"
+        words = f"deallocate resource claim {key}"
         yield status_tested(number, "deallocate", words, place, body)
 
     def bound(self, number: int, pod: TouchedPod) -> Iterator[Request]:
@@ -70,7 +70,7 @@ class Claims:
             place = self._place(claim.claim)
             if allocates:
                 self._allocated.add(claim.claim)
-                words = f"protect resource claim {claim.claim} while it has devices"
+                words = f"add a finalizer to resource claim {claim.claim}"
                 body = {"metadata": {"uid": claim.uid, "finalizers": [_FINALIZER]}}
                 yield patched(number, "protect", words, place, body)
             yield self._status(number, place, claim, reservation, allocates)
@@ -86,7 +86,7 @@ class Claims:
     ) -> Request:
         status: dict[str, Any] = {"allocation": claim.allocation} if allocates else {}
         status["reservedFor"] = [reservation.consumer]
-        action, words = ("allocate", "give devices to") if allocates else ("reserve", "reserve")
+        action, words = ("allocate", "allocate devices to") if allocates else ("reserve", "reserve")
         about = f"{words} resource claim {place.namespace}/{place.name}"
         return status_patched(number, action, about, place, claim.uid, status)
 
@@ -126,7 +126,9 @@ class Claims:
         yield self._status(number, place, claim, reservation, allocates=True)
         told = {"resourceClaimName": name, "requestMappings": list(claim.request_mappings)}
         status = {"extendedResourceClaimStatus": told}
-        yield status_patched(number, "tell", f"tell pod {pod.pod} of that claim", owner, pod.uid, status)
+        yield status_patched(
+            number, "tell", f"record that claim in the status of pod {pod.pod}", owner, pod.uid, status
+        )
 
     def _place(self, key: str) -> Place:
         return Place.of("resourceclaims", key, self._claims[key].api_version)

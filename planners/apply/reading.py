@@ -90,7 +90,7 @@ def refuse(file: str, plan: Plan) -> None:
     if not plan.stats.verified:
         raise InputError(file, "", "stats.verified", "is false: only a plan that was replayed can be applied")
     if not plan.stats.admissible:
-        wrong = "the plan wastes an eviction, evicts what it binds, or evicts a part of a group"
+        wrong = "the plan wastes an eviction, evicts a pod that it binds, or evicts part of a group"
         raise InputError(file, "", "stats.admissible", f"is false: {wrong}")
     if plan.objects is None:
         old = "is missing: an earlier release wrote the plan, without uids; solve the round again"
@@ -109,7 +109,7 @@ def refuse(file: str, plan: Plan) -> None:
             raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", wrong)
     for volume in plan.objects.volume_claims:
         if (volume.volume is None) == (volume.node is None):
-            either = "must have either a volume or the node for which one is made"
+            either = "must have either a volume or a node to provision one for"
             raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", either)
     for kind, key, uid in _named(plan, plan.objects):
         refuse_name(file, kind, key, uid)

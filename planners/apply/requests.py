@@ -94,7 +94,7 @@ class _Applied:
         return Request(
             step=None,
             action="check",
-            about=f"check that pod {pod.pod} is the one of the plan" + (" and waits" if waits else ""),
+            about=f"check that pod {pod.pod} has the planned UID" + (" and is pending" if waits else ""),
             verb="get",
             path=place.path,
             expect=expect,
@@ -145,7 +145,7 @@ class _Applied:
             "reason": "PreemptionByScheduler",
             "message": f"kubestow: {words}",
         }
-        about = f"say in the status of pod {pod.pod} that it is preempted"
+        about = f"mark pod {pod.pod} as preempted"
         status = {"conditions": [condition]}
         yield status_patched(number, "mark", about, place, pod.uid, status, if_refused=asks)
         yield Request(

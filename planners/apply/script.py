@@ -72,8 +72,8 @@ def _epilogue(requests: Sequence[Request]) -> str:
     steps = len({request.step for request in requests} - {None})
     done = "1 step is done" if steps == 1 else f"{steps} steps are done"
     return (
-        f"if [ \"$APPLY\" = 1 ]; then printf '%s\\n' {quote(done)}; "
-        "else printf '%s\\n' 'nothing was changed; APPLY=1 does it'; fi"
+        f"if [ \"$APPLY\" = 1 ]; then printf '%s\\n' {quote(done)}; else printf '%s\\n' 'nothing was "
+        "changed; set APPLY=1 to apply'; fi"
     )
 
 

@@ -60,6 +60,6 @@ def _reserved(number: int, claim: TouchedVolumeClaim) -> Request:
 
 def _selected(number: int, claim: TouchedVolumeClaim) -> Request:
     place = Place.of("persistentvolumeclaims", claim.claim)
-    words = f"have a volume made for volume claim {claim.claim} on node {claim.node}"
+    words = f"provision a volume for volume claim {claim.claim} on node {claim.node}"
     body = {"metadata": {"uid": claim.uid, "annotations": {_SELECTED_NODE: claim.node}}}
     return patched(number, "provision", words, place, body)

@@ -66,7 +66,7 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
     try:
         return [*_findings(snapshot, document), *_unread(document)]
     except (AttributeError, KeyError, TypeError, IndexError, ValueError) as error:
-        raise KubestowError(f"no document of `kubestow explain --why -o json`: {error!r}") from None
+        raise KubestowError(f"not valid output of `kubestow explain --why -o json`: {error!r}") from None
 
 
 def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
@@ -74,7 +74,7 @@ def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
     told = {name for name in _UNREAD if name in document}
     told |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
     if told:
-        yield Finding(f"fields other than the evidence: {', '.join(sorted(told))}", None, "not looked at")
+        yield Finding(f"fields other than the evidence: {', '.join(sorted(told))}", None, "not examined")
 
 
 def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
@@ -92,7 +92,7 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Findi
         yield from _place(asked, subject, document)
         return
     if "core" not in document:
-        yield Finding("time was out before an answer was proven", None, "nothing is claimed")
+        yield Finding("time ran out before an answer was proven", None, "nothing is claimed")
         return
     yield from _core(snapshot, asked, subject, document)
     for other in document.get("otherCores", ()):
@@ -107,7 +107,7 @@ def _core(
     core: list[Reason] = []
     rows = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
     if len({*rows}) < len(rows):
-        yield Finding("each rule is there once", False, "a rule of the core is there twice")
+        yield Finding("each rule appears once", False, "a rule appears twice in the core")
         return
     for row in document["core"]:
         reason = known.get((row["kind"], row["object"], row["field"], row["text"]))
@@ -120,14 +120,14 @@ def _core(
     for reason, row in zip(core, document["core"], strict=True):
         alone = row["without"]["others"] == "standing"
         gone = [item for item in known.values() if item is reason or not (alone or item in core)]
-        claim = f"without it there is a place: {row['text']}"
+        claim = f"placeable without this rule: {row['text']}"
         open_ = document["answer"] == "open"
         yield _replayed(claim, lifted(asked, gone), row["without"], open_=open_)
     if document.get("domains") is not None and not document.get("beside"):
         same = domain_counts(subject, core) == document["domains"]
-        yield Finding("the capacity of each domain", same, "counted once more")
+        yield Finding("the capacity of each domain", same, "recounted")
     if document["answer"] == "open":
-        yield Finding("no plan places it while all of them apply", None, "the answer leaves it open")
+        yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
     others = [reason for reason in known.values() if reason not in core]
     yield from _impossible(snapshot, lifted(asked, others), subject, core, document)
@@ -142,24 +142,24 @@ def _as_told(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
 
 def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
     """Check that a plan places the pods, and what it is said to cost, as far as both plans are given."""
-    claim = f"{subject.name} has a place"
+    claim = f"{subject.name} can be placed"
     yield (found := _replayed(claim, asked, document["evidence"]))
     if not found.holds:
         return
     cluster = build_cluster(asked)
     forced = _outcome(cluster, document["evidence"])
     fault = fault_of_place(cluster, forced, document)
-    yield Finding("its placement and victims", not fault, fault or "read off the steps")
+    yield Finding("its placement and victims", not fault, fault or "derived from the steps")
     if document["answer"] != "atACost":
         return
     if "bestEvidence" not in document:
-        yield Finding("what it costs", None, "the best plan is not given")
+        yield Finding("its cost to other pods", None, "the best plan is not given")
         return
     unasked = build_cluster(replace(asked, asked=()))
     wrong = _fault_of_steps(unasked, document["bestEvidence"])
     wrong = wrong or fault_of_price(asked, _outcome(unasked, document["bestEvidence"]), forced, document)
-    yield Finding("what it costs beside the plan given as the best", not wrong, wrong or "both replayed")
-    yield Finding("that plan is the best one without it", None, "the solver's word")
+    yield Finding("its cost relative to the stated best plan", not wrong, wrong or "both replayed")
+    yield Finding("that plan is the best one without it", None, "relies on the solver")
 
 
 def _replayed(claim: str, asked: Snapshot, evidence: Mapping[str, Any], *, open_: bool = False) -> Finding:
@@ -198,7 +198,7 @@ def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     """Return what is wrong with steps; they have to place a pod that is asked about, where any is."""
     outcome = _outcome(cluster, evidence)
     if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(written(outcome.allocations)):
-        return "allocations are not those of devices that the input has, or not of the steps"
+        return "allocations do not match the input's devices or the steps"
     run = follow(cluster, outcome.moves, outcome.allocations)
     fault = run.fault or next(inadmissible(cluster, outcome.moves), "")
     if not fault and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
@@ -233,16 +233,16 @@ def _impossible(
     if proof["kind"] == "counting":
         [key] = document["pods"]
         faults = list(faults_of_counting(snapshot, key, document["core"], proof))
-        how = f"{len(proof['nodes'])} nodes added up once more"
+        how = f"{len(proof['nodes'])} nodes recounted"
         yield Finding(claim, not faults, faults[0] if faults else how)
     elif proof["kind"] == "countingByDomain":
         mine = counting_proof_of_group(subject, core)
         same = mine is not None and mine["domains"] == proof["domains"]
-        yield Finding(claim, same, f"{len(proof['domains'])} domains counted once more")
+        yield Finding(claim, same, f"{len(proof['domains'])} domains recounted")
     cluster = build_cluster(round_)
     found = places_any(cluster)
     if found is not None:
-        yield Finding(claim, not found, "every step after every other tried")
+        yield Finding(claim, not found, "exhaustive search over step orders")
     elif proof["kind"] == "search":
         yield _solved_again(claim, cluster, core)
 
@@ -250,15 +250,17 @@ def _impossible(
 def _solved_again(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
     """Solve a round that is too large to be searched, by a model of its own."""
     if cluster.n_nodes > MOST_NODES:
-        return Finding(claim, None, f"more than {MOST_NODES} nodes: the solver's word")
+        return Finding(claim, None, f"more than {MOST_NODES} nodes: relies on the solver")
     from .booleans.resolve import UNSEEN, solved_again
 
     found = solved_again(cluster)
     if found is not None:
-        how = "a plan places it: it is replayed" if found else "solved once more, with plain Booleans"
+        how = "a replayed plan places it" if found else "solved again with an independent Boolean model"
         return Finding(claim, not found, how)
     unseen = dict.fromkeys(reason.text for reason in core if reason.kind in UNSEEN)
     why = (
-        f"not judged by the second model: {'; '.join(unseen)}" if unseen else "open in the second model, too"
+        f"not covered by the second model: {'; '.join(unseen)}"
+        if unseen
+        else "also undecided in the second model"
     )
-    return Finding(claim, None, f"{why}: the solver's word")
+    return Finding(claim, None, f"{why}: relies on the solver")

@@ -26,24 +26,24 @@ def check_comparison(snapshot: Snapshot, both: Comparison) -> list[Finding]:
     if both.given is not None:
         findings += check_plan(snapshot, both.given)
     if both.hindsight is not None:
-        findings.append(Finding("hindsight: its lists of pods and counts of nodes", None, "not looked at"))
+        findings.append(Finding("hindsight: its lists of pods and counts of nodes", None, "not examined"))
     return findings
 
 
 def _tables(both: Comparison) -> Iterator[Finding]:
     schedulers = (both.optimal.scheduler, both.greedy.scheduler)
-    yield _same("the plans are of optimal and of greedy", schedulers, ("optimal", "greedy"))
+    yield _same("the plans are from optimal and greedy", schedulers, ("optimal", "greedy"))
     greedy = {tier.name: tier.value for tier in both.greedy.tiers}
     tiers = [(t.name, t.sense, t.value, t.bound, t.proven, greedy.get(t.name)) for t in both.optimal.tiers]
     stated = [(t.name, t.sense, t.optimal, t.bound, t.proven, t.greedy) for t in both.tiers]
-    yield _same("the table of tiers has the values of the plans", stated, tiers)
+    yield _same("the tier table matches the plans", stated, tiers)
     first = next((name for name, _, ours, _, _, theirs in tiers if ours != theirs), None)
     yield _same("firstDifference is the first tier in which the plans differ", both.first_difference, first)
     ours, theirs = both.optimal.placed(), both.greedy.placed()
     differing = {(pod, theirs.get(pod), ours.get(pod)) for pod in ours.keys() | theirs.keys()}
     pods = sorted((pod, there, here) for pod, there, here in differing if here != there)
     listed = sorted((item.pod, item.greedy, item.optimal) for item in both.pods)
-    yield _same("the table of pods has those that the plans place differently", listed, pods)
+    yield _same("the pod table lists the pods that the plans place differently", listed, pods)
 
 
 def _same(claim: str, stated: object, found: object) -> Finding:
@@ -58,4 +58,4 @@ def _without_evictions(snapshot: Snapshot, both: Comparison, without: WithoutEvi
     placed = without.plan.placed()
     reliant = [(item.pod, item.node, placed.get(item.pod)) for item in both.optimal.nominations]
     stated = [(item.pod, item.optimal, item.without_evictions) for item in without.pods]
-    yield _same("the pods that rely on evictions are those of the plans", stated, reliant)
+    yield _same("the pods that rely on evictions match the plans", stated, reliant)

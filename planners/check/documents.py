@@ -55,8 +55,7 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
     for command, fields in _UNREAD.items():
         if fields <= document.keys():
             raise KubestowError(
-                f"a document of `kubestow {command}`, of which nothing is checked: "
-                f"`kubestow check` reads those of {_READ}"
+                f"output of `kubestow {command}` cannot be checked; `kubestow check` supports {_READ}"
             )
     try:
         if answer := move_answer(document):
@@ -69,7 +68,7 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
     except ValidationError as error:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
-        raise KubestowError(f"no document of {_READ}: {field}: {fault['msg']}") from None
+        raise KubestowError(f"not valid output of {_READ}: {field}: {fault['msg']}") from None
 
 
 def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:
@@ -80,7 +79,9 @@ def _limited_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot
         limits = Limits.model_validate(document["limits"])
         return replace(snapshot, limits=EvictionLimits.of_words(limits))
     except ValueError as error:
-        raise KubestowError(f"no document of `kubestow explain --why -o json`: limits: {error}") from None
+        raise KubestowError(
+            f"not valid output of `kubestow explain --why -o json`: limits: {error}"
+        ) from None
 
 
 def _limited(snapshot: Snapshot, plan: Plan) -> Snapshot:

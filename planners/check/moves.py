@@ -41,7 +41,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
     uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     for pod in answer.execution.pods if answer.execution else ():
         if pod.uid and uids.get(pod.pod, pod.uid) != pod.uid:
-            return [Finding("the pods are those of the answer", False, f"{pod.pod} was recreated")]
+            return [Finding("the pods match the answer", False, f"{pod.pod} was recreated")]
     if isinstance(answer, Drain):
         return check_drain(snapshot, answer)
     if fault := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
@@ -55,7 +55,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return [Finding(_EVERY_STEP, False, str(error))]
     return [
         Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
-        Finding("fields other than the steps: prices, tiers, moves, heuristic", None, "not looked at"),
+        Finding("fields other than the steps: prices, tiers, moves, heuristic", None, "not examined"),
     ]
 
 
@@ -82,8 +82,8 @@ def check_drain(snapshot: Snapshot, told: Drain) -> list[Finding]:
 def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
     beside = "obstacles, onceOpen, inNameOrder, stats"
     if told.verdict != "possible":
-        yield Finding(f"the drain is {told.verdict}", None, "no steps show it: the word of `kubestow drain`")
-        yield Finding(f"fields other than the steps: {beside}", None, "not looked at")
+        yield Finding(f"the drain is {told.verdict}", None, "no steps to replay: relies on `kubestow drain`")
+        yield Finding(f"fields other than the steps: {beside}", None, "not examined")
         return
     if fault := _not_emptied(snapshot, told.nodes, told.steps, (each.pod for each in told.staying)):
         yield Finding(_EMPTY, False, fault)
@@ -104,14 +104,14 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
         yield Finding(_EVERY_STEP, False, str(error))
         return
     yield Finding(_EVERY_STEP, True, f"{len(told.steps)} steps replayed")
-    yield Finding(_EMPTY, True, "read off the steps")
+    yield Finding(_EMPTY, True, "derived from the steps")
     stages = stages_of(task, changes)
-    yield Finding("the stages are those of the steps", stages == told.stages, "compared with the steps")
+    yield Finding("the stages match the steps", stages == told.stages, "compared with the steps")
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
     counted = (len(moves), sum(move.waits for move in moves))
     yield Finding("moves and waits", counted == (told.moves, told.waits), "counted in the steps")
     yield _nobody_moves((each.pod for each in told.staying), (move.pod for move in moves))
-    yield Finding(f"fields other than the steps: {beside}", None, "not looked at")
+    yield Finding(f"fields other than the steps: {beside}", None, "not examined")
 
 
 def _letting(reasons: Collection[str]) -> MoveOptions:
@@ -127,8 +127,8 @@ def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
     """Replay the steps of the best moves, and of those of the rule beside them."""
     findings = [*_rebalancing(snapshot, told, told.optimal, "the optimum")]
     findings += _rebalancing(snapshot, told, told.heuristic, told.rule)
-    beside = "tiers (but for the moves), freed, front, movable, stats"
-    return [*findings, Finding(f"fields other than the steps: {beside}", None, "not looked at")]
+    beside = "tiers (except moves), freed, front, movable, stats"
+    return [*findings, Finding(f"fields other than the steps: {beside}", None, "not examined")]
 
 
 def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
@@ -146,12 +146,12 @@ def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: s
     origin = {keys[new]: keys[old] for new, old in numbered.original.items()}
     moved = {(origin[pod], pod, node) for pod, node in ends.items() if pod in origin}
     said = {(move.pod, move.replacement, move.target) for move in plan.moves}
-    yield Finding(f"{name}: moves are those of the steps", said == moved, "read off the steps")
+    yield Finding(f"{name}: moves match the steps", said == moved, "derived from the steps")
     bound = {(pod, node) for pod, node in ends.items() if pod not in origin}
     same = bound == {(item.pod, item.node) for item in plan.bindings}
-    yield Finding(f"{name}: bindings are those of the steps", same, "read off the steps")
+    yield Finding(f"{name}: bindings match the steps", same, "derived from the steps")
     counts = [tier.value for tier in plan.tiers if tier.name == "moves"]
-    yield Finding(f"{name}: the tier of the moves", counts in ([], [len(moved)]), "counted in the steps")
+    yield Finding(f"{name}: the moves tier", counts in ([], [len(moved)]), "counted in the steps")
     beyond = [tier.name for tier in plan.tiers if _is_beyond(tier)]
     yield Finding(f"{name}: no value is beyond its bound", not beyond, ", ".join(beyond) or "compared")
     yield _nobody_moves((each.pod for each in told.unmovable), (pod for pod, _, _ in moved), name)

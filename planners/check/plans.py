@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-_STATS: Final = Finding("stats: how the plan was found, how long it took", None, "not looked at")
+_STATS: Final = Finding("stats: how the plan was found, how long it took", None, "not examined")
 
 
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
@@ -66,7 +66,7 @@ def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
 
 def _objects(plan: Plan) -> Iterator[Finding]:
     if plan.objects is None:
-        yield Finding("objects are those that the steps touch", None, "the document has none")
+        yield Finding("objects match the steps", None, "the document has none")
 
 
 def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:

@@ -44,7 +44,7 @@ def faults_of_counting(
     yield from _faults_of_staying(proved)
     rows = proof["nodes"]
     if sorted(row["node"] for row in rows) != sorted(proved.nodes):
-        yield "the proof does not have each node of the input once"
+        yield "the proof must list each node of the input exactly once"
         return
     for row in rows:
         if row["reason"] not in range(len(core)):
@@ -63,15 +63,15 @@ def faults_of_counting(
 
 def _faults_of_staying(proved: Proved) -> Iterator[str]:
     for key in sorted(proved.unknown):
-        yield f"{key} is said to stay and is not in the input"
+        yield f"{key} is listed as staying but is not in the input"
     reach = proved.reach
     for pod in proved.staying:
         if not pod.spec.node_name or pod.is_terminal:
-            yield f"{pod.key} is said to stay and does not run"
+            yield f"{pod.key} is listed as staying but is not running"
         elif pod.is_terminating and "terminating" not in proved.kinds:
-            yield f"{pod.key} is said to stay and is being deleted"
+            yield f"{pod.key} is listed as staying but is being deleted"
         elif reach is not None and pod.priority < reach and not _is_guarded(proved, pod, reach):
-            yield f"{pod.key} is said to stay and may be evicted by a pod of priority {reach}"
+            yield f"{pod.key} is listed as staying but may be evicted by a pod of priority {reach}"
 
 
 def _is_guarded(proved: Proved, pod: Pod, reach: int) -> bool:
@@ -144,7 +144,7 @@ def _of_affinity(proved: Proved, node: Node, reason: Mapping[str, Any], row: Map
             for item in (term.match_fields if facts["ofFields"] else term.match_expressions)
         ]
         if len(terms) != 1 or (facts["key"], facts["operator"], facts["values"]) not in written:
-            return "the pod's node affinity does not ask for that"
+            return "the pod's node affinity does not require that"
         takes = wanted.matches(fields)
     return "the node satisfies the affinity" if takes else ""
 
@@ -177,7 +177,7 @@ def _short(row: Mapping[str, Any], resource: str, wanted: int, offered: int, hel
     for name, number in numbers.items():
         if row.get(name) != _amount(resource, number):
             return f"{name} is {_amount(resource, number)} {resource}, not {row.get(name)}"
-    return "" if wanted > offered - held else f"{resource} is not short"
+    return "" if wanted > offered - held else f"{resource} is sufficient"
 
 
 def _amount(resource: str, number: int) -> str:
@@ -209,9 +209,9 @@ def _of_volume(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mappi
     volume = next((item for item in proved.snapshot.persistent_volumes if item.name == name), None)
     affinity = None if volume is None else volume.spec.node_affinity
     if affinity is None or affinity.required is None:
-        return "the volume is reached from every node"
+        return "the volume is accessible from every node"
     reached = affinity.required.matches(node.metadata.labels, node.name)
-    return "the volume is reached from here" if reached else ""
+    return "the volume is accessible from this node" if reached else ""
 
 
 def _of_scheduler(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
@@ -237,7 +237,7 @@ def _of_running_term(proved: Proved, node: Node, reason: Mapping[str, Any], row:
                 and proved.term_accepts(pod, term, proved.pod)
             ):
                 return ""
-    return "no pod that stays in its domain keeps the pod away"
+    return "no remaining pod in its domain has anti-affinity to the pod"
 
 
 _JUDGES: dict[str, Callable[[Proved, Node, Mapping[str, Any], Mapping[str, Any]], str]] = {

@@ -31,10 +31,10 @@ def of_company(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mappi
         return ""
     for pod in (proved.pod, *proved.others_waiting()):
         if proved.term_matches(term, pod):
-            return f"{pod.key} may come, and the term looks for it"
+            return f"{pod.key} may be scheduled and matches the term"
     for pod in proved.running():
         if proved.label(pod, term.topology_key) == domain and proved.term_matches(term, pod):
-            return f"{pod.key} is in its domain, and the term looks for it"
+            return f"{pod.key} is in its domain and matches the term"
     return ""
 
 
@@ -45,7 +45,7 @@ def of_distance(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapp
     for pod in proved.staying if domain is not None else ():
         if proved.label(pod, term.topology_key) == domain and proved.term_matches(term, pod):
             return ""
-    return "no pod that stays in its domain is one that the term avoids"
+    return "no remaining pod in its domain matches the anti-affinity term"
 
 
 def of_spread(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
@@ -68,7 +68,7 @@ def of_spread(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mappin
     )
     minimum = _minimum(proved, constraint, frozenset(part.values()))
     if minimum is None:
-        return "no node takes part in the count"
+        return "no node is eligible for the constraint"
     if (row.get("counted"), row.get("minimum")) != (low, minimum):
         return f"{low} pods stay in its domain, and the minimum is at most {minimum}"
     itself = _selects(proved, constraint, proved.pod, empty=True)

@@ -100,5 +100,5 @@ def require_answer(document: Mapping[str, Any]) -> None:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
         raise KubestowError(
-            f"no document of `kubestow explain --why -o json`: {field or 'answer'}: {fault['msg']}"
+            f"not valid output of `kubestow explain --why -o json`: {field or 'answer'}: {fault['msg']}"
         ) from None

@@ -83,7 +83,7 @@ class OptimalScheduler:
         if not items:
             self._in_vain = now
         for item in early:
-            reason = "the room for its group is being made"
+            reason = "preemption for its group is in progress"
             self._effects.reject(item, _REJECTORS, reason, keeps_nomination=True)
         left = [item for item in items if not self._bound_where_nominated(item)]
         if not left:
@@ -175,7 +175,7 @@ class OptimalScheduler:
             victims = [pod for each in room.needed[key] if (pod := world.pod(each)) is not None]
             world.record.metrics.preemption_attempts += 1
             own = key in room.served
-            reason = "the round makes room for it" if own else "its room is being made in the round"
+            reason = "the round preempts pods for it" if own else "preemption for it is in progress"
             self._effects.nominate(items[key], to[key], victims, _REJECTORS, reason)
         for step in plan.steps:
             if step.deallocate is not None:
@@ -230,7 +230,9 @@ class OptimalScheduler:
             later.add(name)
             members = [(items[key], node) for key, node in places.items()]
             self._world.record.metrics.preemption_attempts += 1
-            self._groups.make_room(name, members, victims, _REJECTORS, "the round makes room for its group")
+            self._groups.make_room(
+                name, members, victims, _REJECTORS, "the round preempts pods for its group"
+            )
         return later
 
 

@@ -143,9 +143,7 @@ WANTED: Final = (
     "prints with -o json, or the folder of study --into"
 )
 
-OF_A_POD: Final = (
-    "is an answer of explain --why: it goes with a plan, as in `kubestow report PLAN --why FILE`"
-)
+OF_A_POD: Final = "is output of explain --why; pass it with a plan: `kubestow report PLAN --why FILE`"
 
 _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
     "inNameOrder": ("drain", Drain),
@@ -202,17 +200,17 @@ def _validated(name: str, command: str, kind: type[BaseModel], found: Any) -> Do
     except ValidationError as error:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
-        why = f"no document of `kubestow {command} -o json`: {fault['msg']}"
+        why = f"not valid output of `kubestow {command} -o json`: {fault['msg']}"
         raise InputError(name, "", field, why) from None
     if isinstance(read, Comparison):
         if read.hindsight is not None:
-            raise InputError(name, "", "hindsight", "has no page; compare without --reschedule")
+            raise InputError(name, "", "hindsight", "cannot be rendered; compare without --reschedule")
         if [tier.name for tier in read.optimal.tiers] != [tier.name for tier in read.greedy.tiers]:
-            raise InputError(name, "", "greedy.tiers", "are other tiers than those of optimal")
+            raise InputError(name, "", "greedy.tiers", "do not match the tiers of optimal")
         return Rounds({"optimal": read.optimal, "greedy": read.greedy}, read)
     if isinstance(read, Upgrade):
         if read.kube_version == read.against:
-            raise InputError(name, "", "against", "is the release before the upgrade as well")
+            raise InputError(name, "", "against", "must differ from the release before the upgrade")
         return Rounds({read.kube_version: read.before, read.against: read.after}, upgrade=read)
     if isinstance(read, Plan):
         return Rounds({read.scheduler: read})

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from .reading import Simulated
 
-WAITING: Final = "pods waiting"
+WAITING: Final = "pods pending"
 BOUND: Final = "pods bound so far"
 NODES: Final = "nodes"
 EVICTED: Final = "evictions so far"
@@ -83,7 +83,7 @@ def timelines(simulated: Simulated, name: str, content: bytes) -> dict[str, Time
     for number, entry in _entries(name, content):
         scheduler = entry.get("scheduler", only)
         if scheduler not in entries:
-            raise InputError(name, f"line {number}", "scheduler", "names no run of the document")
+            raise InputError(name, f"line {number}", "scheduler", "matches no run in the document")
         entries[scheduler].append(entry)
     found = {run: _timeline(entries[run], simulated.runs[run].seconds) for run in entries}
     for run, timeline in found.items():
@@ -99,7 +99,9 @@ def _entries(name: str, content: bytes) -> Iterator[tuple[int, Mapping[str, Any]
         except (orjson.JSONDecodeError, KeyError, TypeError):
             valid = False
         if not valid:
-            raise InputError(name, f"line {number}", "", "no event of kubestow simulate --log") from None
+            raise InputError(
+                name, f"line {number}", "", "not an event from kubestow simulate --log"
+            ) from None
         yield number, entry
 
 
@@ -147,8 +149,8 @@ def _compare(name: str, run: str, timeline: Timeline, simulated: Simulated) -> N
     stated = simulated.runs[run].pods
     for what, counted, said in (
         ("created", timeline.events.get("PodCreated", 0), stated.created),
-        ("waiting at the end", timeline.series[WAITING][-1], stated.waiting),
+        ("pending at the end", timeline.series[WAITING][-1], stated.waiting),
     ):
         if counted != said:
-            why = f"is the log of other runs: {counted} pods {what}, and {said} in the document ({run})"
+            why = f"is the log of a different run: {counted} pods {what}, but {said} in the document ({run})"
             raise InputError(name, "", "", why)

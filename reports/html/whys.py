@@ -42,11 +42,13 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
         except KubestowError as error:
             raise InputError(name, "", "", str(error)) from None
         except (AttributeError, KeyError, TypeError, ValueError) as error:
-            raise InputError(name, "", "", f"no document of `explain --why -o json`: {error!r}") from None
+            raise InputError(
+                name, "", "", f"not valid output of `explain --why -o json`: {error!r}"
+            ) from None
         if document.get("instance") != rounds.instance:
-            words = f"is {document.get('instance')!r}, and the plan is of {rounds.instance!r}"
+            words = f"is {document.get('instance')!r}, but the plan is for {rounds.instance!r}"
             raise InputError(name, "", "instance", words)
         if any(plan.limits != limits for plan in rounds.plans.values()):
-            raise InputError(name, "", "limits", "are other limits on evictions than those of the plan")
+            raise InputError(name, "", "limits", "do not match the plan's eviction limits")
         found |= dict.fromkeys(document["pods"], line)
     return found

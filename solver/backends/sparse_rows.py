@@ -203,7 +203,7 @@ def rows_of(
             _clause(terms, limits, list(stated.at_most_one.literals), LOWEST, 1)
             literals.append(enforced)
         else:
-            raise InternalError(f"no linear form is known of {stated}")
+            raise InternalError(f"cannot linearise {stated}")
     bounds = np.array(limits, dtype=np.int64).reshape(-1, 2)
     return Rows(
         low=domains[:, 0],

@@ -48,7 +48,7 @@ def shared_devices(problem: Problem, evictable: Evictable) -> SharedDevices | No
 def devices_left(problem: Problem, node: int, want: Want) -> list[tuple[Device, Fraction]]:
     """Return the devices of a node that a want may have while nobody leaves, and what each has left."""
     shared = shared_devices(problem, Evictable.STAY)
-    assert shared is not None, "a want is of a round with devices"
+    assert shared is not None, "device requests require a round with devices"
     return [(device, shared.left(device)) for device in shared.options(want, node)]
 
 

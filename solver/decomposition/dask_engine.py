@@ -44,10 +44,10 @@ def require_dask(address: str | None) -> Any:
     except Exception as error:  # each scheme of addresses has errors of its own
         reason = str(error) or f"no answer in {PATIENCE:g} s"
         raise KubestowError(
-            f"--dask: {address}: cannot be reached (as in tcp://host:8786): {reason}"
+            f"--dask: {address}: cannot be reached (expected an address such as tcp://host:8786): {reason}"
         ) from None
     if identity.get("type") != "Scheduler":
-        raise KubestowError(f"--dask: {address}: is no Dask scheduler but a {identity.get('type')}")
+        raise KubestowError(f"--dask: {address}: is not a Dask scheduler but a {identity.get('type')}")
     if not identity["workers"]:
         raise KubestowError(f"--dask: {address}: the scheduler has no workers")
     return distributed
@@ -150,4 +150,4 @@ def _result(future: Any) -> Any:
     except import_module("distributed.client").FutureCancelledError:
         raise KeyboardInterrupt from None
     except import_module("distributed").scheduler.KilledWorker as error:
-        return Lost(InternalError(f"a worker of Dask was lost: {error}"))
+        return Lost(InternalError(f"a Dask worker was lost: {error}"))

@@ -150,7 +150,7 @@ class Processes:
         except EOFError:
             process.join()
             kind = "interrupted" if self._interrupted else "result"
-            content = Lost(InternalError(f"a process of the search ended with code {process.exitcode}"))
+            content = Lost(InternalError(f"a search process exited with code {process.exitcode}"))
         if kind == "news":
             watch(number, content)
             return
@@ -232,6 +232,6 @@ def _serve(connection: Connection, work: Work, shared: Any, piece: Any) -> None:
         if is_interrupt(error):
             speaker.last("interrupted")
         else:
-            speaker.last("error", InternalError(f"in a process of the search:\n{traceback.format_exc()}"))
+            speaker.last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
     else:
         speaker.last("result", result)

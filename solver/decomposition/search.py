@@ -241,7 +241,7 @@ class _Parts:
             base = self._base.by_name()[tier.name]
             total = base + sum(result.values[tier.name] - base for result in results)
             if total != tier.value:
-                message = f"{tier.name}: the parts add up to {total}, the round has {tier.value}"
+                message = f"{tier.name}: the components add up to {total}, the round has {tier.value}"
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
             bounds = [
                 result.bounds[tier.name] if above else result.trivial_bounds[tier.name] for result in results

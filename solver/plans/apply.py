@@ -80,7 +80,7 @@ def refused_devices(
     for claim in index.claims_of(pod):
         now = state.claims.allocations.get(claim.key)
         if now is not None and chosen.get(claim.key, now) != now:
-            return f"other devices of claim {claim.key}, which has to be deallocated first"
+            return f"different devices for claim {claim.key}, which must be deallocated first"
     brought = devices_for(cluster, state, pod, node, chosen)
     wanted = [(index.spec(c.key), c.key) for c in index.claims_of(pod) if c.key in brought]
     made_up = f"{cluster.pods[pod].key}-extended-resources"

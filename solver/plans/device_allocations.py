@@ -74,7 +74,7 @@ def faults_of_devices(
         node = homes.get(key)
         asked = None if node is None else _asked(cluster, end, key, node)
         if node is None or asked is None:
-            yield f"claim {key} gets devices and nobody uses it"
+            yield f"claim {key} is allocated but no pod uses it"
         else:
             new.append(NewAllocation(key, asked, allocation, cluster.node_names[node]))
     yield from faults(cluster.snapshot, new, held)

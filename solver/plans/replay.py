@@ -83,7 +83,7 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
     moves: list[Move] = []
     for number, step in enumerate(plan.steps):
         if len(step.model_dump()) != 1 + (step.bind is not None):
-            raise ReplayFailure(f"the plan fails its replay: step {number} does not say one thing")
+            raise ReplayFailure(f"the plan fails its replay: step {number} must specify exactly one action")
         if step.deallocate is not None:
             if step.deallocate not in claims:
                 raise ReplayFailure(f"the plan fails its replay: step {number} names an unknown claim")
@@ -147,14 +147,14 @@ def _fault_of_step(
             return _fault_of_deallocation(cluster, state, claim_keys(cluster)[claim])
         case Bind(pod, node):
             if pod not in pending or state.node_of[pod] >= 0:
-                return f"binds {cluster.pods[pod].key}, which does not wait"
+                return f"binds {cluster.pods[pod].key}, which is not pending"
             return _fault_of_binding(cluster, state, pod, node, chosen)
     key = cluster.pods[move.pod].key
     if state.node_of[move.pod] < 0:
-        return f"moves {key}, which does not run"
+        return f"moves {key}, which is not running"
     if isinstance(move, Mark):
-        return f"marks {key}, which terminates already" if state.terminating[move.pod] else ""
-    return "" if state.terminating[move.pod] else f"takes {key} away before it is marked"
+        return f"marks {key}, which is already terminating" if state.terminating[move.pod] else ""
+    return "" if state.terminating[move.pod] else f"removes {key} before it is marked"
 
 
 def _fault_of_binding(
@@ -174,7 +174,7 @@ def _fault_of_deallocation(cluster: Cluster, state: State, claim: str) -> str:
     if state.claims is None or claim not in state.claims.allocations:
         return f"deallocates {claim}, which is not allocated"
     if not state.claims.idle(claim):
-        return f"deallocates {claim}, which is reserved for others"
+        return f"deallocates {claim}, which is reserved for other pods"
     return ""
 
 
@@ -185,12 +185,12 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
     marked = {move.pod for move in moves if isinstance(move, Mark)}
     left = pods_leaving(moves)
     for pod in sorted(marked - left):
-        yield f"{pods[pod].key} is marked and never leaves"
+        yield f"{pods[pod].key} is marked for eviction but never removed"
     for pod, preemptor in preemptors(cluster, moves).items():
         if pod in pending:
             yield f"{pods[pod].key} is bound and evicted in the same round"
         elif preemptor is None:
-            yield f"{pods[pod].key} leaves and no preemptor comes to its node"
+            yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
     placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in left}
     yield from faults_of_groups(cluster, placed, left)
 
@@ -214,13 +214,13 @@ def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State)
     if plan.placed() != {keys[i]: names[n] for i, n in outcome.placed.items()} or listed != len(
         outcome.placed
     ):
-        yield "bindings and nominations are not what the steps bind"
+        yield "bindings and nominations do not match the steps"
     evicted = {keys[v] for v in outcome.victims if not cluster.pods[v].terminating}
     if {e.pod for e in plan.evictions} != evicted or len(plan.evictions) != len(evicted):
-        yield "evictions are not who leaves in the steps"
+        yield "evictions do not match the steps"
     out = {keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)} - set(plan.placed())
     if {u.pod for u in plan.unschedulable} != out:
-        yield "unschedulable is not who was left out"
+        yield "unschedulable does not match the pods left pending"
     domains = {
         (isinstance(d.group, Composite), d.group.key, d.key, d.domain, d.scheduled)
         for d in placements_of(cluster, outcome.placed, outcome.victims)
@@ -230,20 +230,20 @@ def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State)
         *((True, p.composite_pod_group, p.key, p.domain, p.scheduled) for p in plan.composite_placements),
     ]
     if sorted(stated) != sorted(domains):
-        yield "placements are not the domains of the groups that gained members"
+        yield "placements do not match the domains of the groups that gained members"
     brought = new_allocations(State.initial(cluster), end)
     if plan.allocations != written(brought):
-        yield "allocations are not what the steps allocate"
+        yield "allocations do not match the steps"
     if plan.scheduler == "optimal" and plan.stats.admissible:
         yield from _faults_of_roles(cluster, plan, outcome)
     if plan.limits != limits_of(cluster):
-        yield "limits are not those of the round"
+        yield "limits do not match the round's"
     if plan.fallbacks != fallbacks_of(cluster, outcome):
-        yield "fallbacks are not those of the steps"
+        yield "fallbacks do not match the steps"
     violating = {e.pod for e in plan.evictions if e.violates}
     touched = objects_of(cluster, plan.steps, outcome.moves, violating, outcome.allocations, end)
     if plan.objects not in (None, touched):
-        yield "objects are not those that the steps touch"
+        yield "objects do not match the steps"
 
 
 def _faults_of_roles(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]:
@@ -253,14 +253,14 @@ def _faults_of_roles(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator
     derived = derive_nominations(cluster, initial, outcome.moves, outcome.allocations)
     nominations = {keys[i]: tuple(keys[v] for v in victims) for i, victims in derived.nominations.items()}
     if {n.pod: n.victims for n in plan.nominations} != nominations:
-        yield "nominations are not those that the steps make"
+        yield "nominations do not match the steps"
     evictions = {
         keys[v]: (names[initial.node_of[v]], None if p is None else keys[p])
         for v, p in derived.victims.items()
         if not cluster.pods[v].terminating
     }
     if {e.pod: (e.node, e.preemptor) for e in plan.evictions} != evictions:
-        yield "evictions name another node or preemptor than the steps"
+        yield "an eviction's node or preemptor does not match the steps"
 
 
 def _faults_of_tiers(
@@ -268,10 +268,10 @@ def _faults_of_tiers(
 ) -> Iterator[str]:
     value = valuate(cluster, outcome, prefer, end=end)
     if plan.stats.admissible and not value.guarded:
-        yield "a guarded victim violates its budget, or more victims do than may"
+        yield "a guarded victim violates its budget, or the violation limit is exceeded"
     stated = [(t.name, t.sense, t.value) for t in plan.tiers]
     if stated != [(t.name, t.sense, t.value) for t in value.tiers]:
-        yield f"tiers {stated} are not the valuation {[(t.name, t.value) for t in value.tiers]}"
+        yield f"tiers {stated} do not match the recomputed values {[(t.name, t.value) for t in value.tiers]}"
     for tier in plan.tiers:
         if tier.bound is not None and (
             tier.value > tier.bound if tier.sense == "max" else tier.value < tier.bound
@@ -279,8 +279,8 @@ def _faults_of_tiers(
             yield f"{tier.name} has value {tier.value} beyond its bound {tier.bound}"
     broken = {cluster.pods[v].key: budgets for v, budgets in value.violates.items()}
     if {e.pod: e.violates for e in plan.evictions if e.violates} != broken:
-        yield "violates does not name the budgets that the violating victims break"
+        yield "violates does not match the budgets that the victims violate"
     if any(t.proven != (t.value == t.bound) for t in plan.tiers):
-        yield "a tier is called proven, or not, against its value and bound"
+        yield "a tier's proven flag contradicts its value and bound"
     if (plan.status == "OPTIMAL") != all(t.proven for t in plan.tiers):
         yield f"status {plan.status} does not follow from the tiers"

@@ -53,7 +53,7 @@ def topology(solved: SolvedRound, key: str | None = None) -> Topology:
     if key is not None and not cluster.domains(key).size:
         known = ", ".join(sorted({label for node in cluster.nodes for label in node.metadata.labels}))
         raise InputError(
-            cluster.snapshot.name, "", "", f"no node has the label {key}; there are: {known or 'none'}"
+            cluster.snapshot.name, "", "", f"no node has the label {key}; available: {known or 'none'}"
         )
     key = key or chosen_key(cluster)
     return _Seating(cluster, solved.end, solved.plan, key).topology()

@@ -67,7 +67,7 @@ def judge_suite(
     if whole:
         names = {round_.name for round_ in solved.rounds}
         rows += [
-            JudgedInstance(instance=name, state="dropped", reason="is known, but not in the suite")
+            JudgedInstance(instance=name, state="dropped", reason="is recorded, but not in the suite")
             for name in sorted(known)
             if name not in names
         ]
@@ -145,9 +145,9 @@ def _judge_round(
     if row.status == ERROR:
         return JudgedInstance(instance=round_.name, state="failed", reason=row.error)
     if known is None:
-        return JudgedInstance(instance=round_.name, state="new", reason="nothing is known of it")
+        return JudgedInstance(instance=round_.name, state="new", reason="no result is recorded")
     if known.input != round_.input:
-        reason = f"its files are others: {known.input[:19]} was known, {round_.input[:19]} is there"
+        reason = f"its files changed: {known.input[:19]} was recorded, {round_.input[:19]} was found"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     if known.rules != round_.rules:
         reason = f"its rules differ: {known.rules} was recorded, {round_.rules} is requested"

@@ -60,7 +60,7 @@ def other_kubestow(path: str) -> Installed:
         if answer.returncode == 0 and name == "kubestow" and comma:
             return Installed(command, version)
     raise KubestowError(
-        f"--against: {path} is neither a Python that has kubestow installed nor the executable of one"
+        f"--against: {path} is neither a kubestow executable nor a Python with kubestow installed"
     )
 
 

@@ -101,7 +101,9 @@ def test_part_of_a_group_that_is_evicted_whole_is_no_plan_unless_its_gate_is_off
 def test_an_unknown_gate_is_2_and_names_the_known_ones():
     result = run("solve", "--feature-gates", "MinDomain=false", code=2)
     assert result.stdout == ""
-    assert result.stderr.startswith("kubestow: error: --feature-gates: unknown gate 'MinDomain'; known are ")
+    assert result.stderr.startswith(
+        "kubestow: error: --feature-gates: unknown gate 'MinDomain'; choose from "
+    )
     assert "MinDomainsInPodTopologySpread" in result.stderr
 
 
@@ -332,7 +334,7 @@ def test_an_interrupted_solve_prints_the_best_plan_and_is_130(monkeypatch):
 
 def test_a_release_that_knows_no_trees_overlooks_parents_and_says_so():
     done = run("solve", "tree-resource-stealing", "-o", "json")
-    note = "kube-scheduler 1.36 knows no CompositePodGroups: 2 PodGroups are scheduled without the parent"
+    note = "1.36 does not support CompositePodGroups: 2 PodGroups are scheduled without the parent"
     assert note in done.stderr
     assert note in json.loads(done.stdout)["notes"][0]
     done = run("solve", "tree-resource-stealing", "-o", "json", "--kube-version", "1.37")

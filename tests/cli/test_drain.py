@@ -76,7 +76,7 @@ def test_a_rolling_drain_has_stages_and_says_who_stays():
         "drain-no-room", "a-1", "--rolling", "1", "--never-move", "app=web", "--leave-unmovable"
     ).stdout
     assert "Stages\n" in text
-    assert "it is never to move" in text
+    assert "it matches --never-move" in text
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,9 @@ def test_a_rolling_drain_has_stages_and_says_who_stays():
         pytest.param([ORDER, "east-2"], "there is no such node; did you mean", id="no such node"),
         pytest.param([ORDER, "-l", "pool=old"], "no node has these labels", id="no such labels"),
         pytest.param([ORDER, "east-1", "--rolling", "0"], "'--rolling' / '--max-unavailable'", id="none"),
-        pytest.param([ORDER, "east-1", "--never-move", ""], "it is empty: name labels", id="no selector"),
+        pytest.param(
+            [ORDER, "east-1", "--never-move", ""], "the selector is empty; specify labels", id="no selector"
+        ),
     ],
 )
 def test_a_fault_is_one_line(options, words):

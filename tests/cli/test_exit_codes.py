@@ -87,21 +87,24 @@ def test_a_bug_leaves_its_dump(monkeypatch, tmp_path):
         (["solve", "--no-header"], "'--no-headers'"),
         (["solve", "-n", "Shop"], "a namespace must be a DNS label"),
         (["snapshot", "-n", "a/../b?x"], "a namespace must be a DNS label"),
-        (["solve", "-l", "app=web,"], "'app=web,': the end stands where a label's key is expected"),
-        (["explain", "-n", "default", "zone-spread-dead-end", "web-5"], "there is shop/web-5"),
+        (["solve", "-l", "app=web,"], "'app=web,': found the end but expected a label key"),
+        (["explain", "-n", "default", "zone-spread-dead-end", "web-5"], "did you mean shop/web-5"),
         (["solve", "--prefer", "everything"], "'everything' is not one of"),
         (["solve", "--no-evictions", "--max-evictions", "3"], "--max-evictions 3 cannot be combined"),
         (["solve", "--max-violations", "-1"], "-1 is not in the range x>=0"),
-        (["compare", "--never-evict", "app=web,"], "the end stands where a label's key is expected"),
+        (["compare", "--never-evict", "app=web,"], "found the end but expected a label key"),
         (["study", "-", "--never-evict", "Shop:app=web"], "a namespace must be a DNS label"),
-        (["solve", "--never-evict", ""], "it is empty: name labels, such as app=db, or a namespace"),
+        (
+            ["solve", "--never-evict", ""],
+            "the selector is empty; specify labels, such as app=db, or a namespace",
+        ),
         (["solve", "--now", "yesterday"], "'yesterday' is not a time such as 2026-05-04T08:00:00Z"),
         (["compare", "--fail-on-regression", "no-such-file.json"], "does not exist"),
         (
             ["solve", "--kube-version", "1.20"],
-            "--kube-version: '1.20' is not a release that is known; known are",
+            "--kube-version: '1.20' is not a supported release; choose from",
         ),
-        (["compare", "--against", "next"], "--against: 'next' is not a release that is known; known are"),
+        (["compare", "--against", "next"], "--against: 'next' is not a supported release; choose from"),
         (
             ["compare", "--kube-version", "1.36", "--against", "1.36"],
             "--against must differ from --kube-version 1.36",
@@ -247,7 +250,7 @@ def test_a_billion_replicas_are_one_line(command):
     assert result.stdout == ""
     assert result.stderr == (
         "kubestow: error: -: Deployment default/d: spec.replicas: "
-        "would bring --expand to 1000000000 pods; 150000 is the most\n"
+        "would bring --expand to 1000000000 pods; the limit is 150000\n"
     )
 
 

@@ -213,7 +213,7 @@ def test_one_round_that_is_stopped_prints_the_numbers_of_the_best_plan(monkeypat
     result = run(INSTANCE, "--once")
     assert result.exit_code == 130
     assert samples(result.stdout)["kubestow_pods_placed", "optimal"] == 4
-    assert result.stderr == "kubestow: interrupted; these are the numbers of the best plan so far\n"
+    assert result.stderr == "kubestow: interrupted; these metrics describe the best plan so far\n"
 
 
 @pytest.mark.parametrize(

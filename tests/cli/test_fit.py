@@ -53,7 +53,7 @@ def test_both_numbers_stand_beside_each_other(files):
         lines[0],
         "  most:   2 copies, proven",
         "  greedy: 2 copies",
-        "Pods of copies on each node",
+        "New pods per node",
         "  node   most   greedy",
         "  ────────────────────",
         "  a         2        2",
@@ -76,7 +76,7 @@ def test_a_pod_of_the_instance_is_copied_though_it_runs(name, files):
 
 
 def test_as_many_as_are_asked_for(files):
-    assert "most:   1 copy, as many as were asked for" in files("@pod", "--count", "1").stdout
+    assert "most:   1 copy, as many as requested" in files("@pod", "--count", "1").stdout
 
 
 def test_a_gang_is_a_copy(files):
@@ -109,11 +109,11 @@ def test_a_template_comes_from_standard_input(files):
     [
         pytest.param("@two", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
         pytest.param("@none", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
-        pytest.param("@loose", (), "is not a gang: a copy needs minCount", id="a group without minCount"),
+        pytest.param("@loose", (), "is not a gang; set minCount", id="a group without minCount"),
         pytest.param(
-            "@lost", (), "names PodGroup default/g, which is not there", id="a member without its group"
+            "@lost", (), "names PodGroup default/g, which is missing", id="a member without its group"
         ),
-        pytest.param("@stranger", (), "its podGroupName would be g", id="a member of another group"),
+        pytest.param("@stranger", (), "set podGroupName to g", id="a member of another group"),
         pytest.param("@no-such.yaml", (), "no such file or folder", id="no file"),
         pytest.param("w", (), "--pod: 'w' is neither a file nor a pod of ", id="no pod of the instance"),
         pytest.param("@pod", ("--count", "0"), "0 is not in the range x>=1", id="no copies"),

@@ -98,7 +98,7 @@ def test_files_that_are_there_are_written_anew_with_force_only(tmp_path):
     file = tmp_path / "spread-0.yaml"
     first = file.read_text()
     refused = run(*words, "--nodes", 3, code=2)
-    assert f"{tmp_path}: has spread-0.yaml already; --force overwrites it" in refused.stderr
+    assert f"{tmp_path}: already contains spread-0.yaml; --force overwrites it" in refused.stderr
     assert file.read_text() == first
     run(*words, "--nodes", 3, "--force")
     assert file.read_text() != first
@@ -107,7 +107,7 @@ def test_files_that_are_there_are_written_anew_with_force_only(tmp_path):
 def test_a_folder_with_other_files_is_left_alone(tmp_path):
     (tmp_path / "notes.txt").touch()
     refused = run("spread", "--count", 1, "-o", tmp_path, "--force", code=2)
-    assert "has notes.txt, which is none of the files to be written" in refused.stderr
+    assert "unrelated file notes.txt; choose another folder" in refused.stderr
     assert [entry.name for entry in tmp_path.iterdir()] == ["notes.txt"]
 
 
@@ -127,7 +127,7 @@ REFUSED = {
     "one knob by two options": (("spread", "--nodes", "3", "--set", "nodes=5"), "nodes is given twice"),
     "one knob twice": (("spread", "--set", "in_use=0", "--set", "in-use=1"), "in_use is given twice"),
     "force for one file": (("spread", "--force", "-o", "x"), "--force requires --count"),
-    "a folder that is a file": (("spread", "--count", "1", "-o", __file__), "cannot be a folder for files"),
+    "a folder that is a file": (("spread", "--count", "1", "-o", __file__), "cannot be used as a folder"),
 }  # fmt: skip
 
 

@@ -54,7 +54,7 @@ for row in json.loads(sys.argv[1]):
 """
 
 NO_PLAN = "kubestow: interrupted before a plan was found\n"
-TWICE = "kubestow: interrupted twice; the plan that was found is not printed, as it was not replayed\n"
+TWICE = "kubestow: interrupted twice; the plan was not replayed, so it is not printed\n"
 BEST = "kubestow: interrupted; this was the best plan so far\n"
 
 ROWS = {

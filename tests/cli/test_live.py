@@ -222,7 +222,11 @@ def test_without_kubectl_the_line_says_so(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     "arguments, words",
     [
-        pytest.param(["solve", NAME, "--live"], "--live takes no INSTANCE", id="Two inputs are one too many"),
+        pytest.param(
+            ["solve", NAME, "--live"],
+            "--live and an INSTANCE cannot be combined",
+            id="Two inputs are one too many",
+        ),
         pytest.param(["solve", NAME, "--context", "c"], "--context requires --live", id="No cluster"),
         pytest.param(["trace", "--live", "--format", "openb"], "cannot be combined", id="No CSV"),
         pytest.param(["study", NAME, "--context", "c"], "--context requires --live", id="A study of files"),

@@ -74,7 +74,7 @@ def test_rows_are_of_the_pods_that_are_asked_for_and_counts_of_all(command, opti
 
 def test_a_filter_is_told(file):
     text = run("trace", file, "-n", "shop", "-l", "app in (web,old)").stdout
-    assert "\n(rows of pods in namespace shop with app in (old,web); counts are of all)\n" in text
+    assert "\n(showing pods in namespace shop with app in (old,web); totals include all pods)\n" in text
 
 
 def test_an_eviction_is_shown_with_its_victim_and_with_whom_it_makes_room_for(tmp_path):
@@ -91,7 +91,8 @@ def test_the_document_is_whole_whatever_is_filtered_and_a_note_says_so(file):
     result = run("trace", file, "-n", "shop", "-l", "app=web", "-o", "json")
     assert result.stdout == run("trace", file, "-o", "json").stdout
     assert result.stderr == (
-        "kubestow: note: -o json has all pods; --namespace and --selector are for tables and names\n"
+        "kubestow: note: -o json includes all pods; --namespace and --selector apply only "
+        "to tables and names\n"
     )
 
 
@@ -231,7 +232,7 @@ def test_every_name_in_a_row_is_shown_on_request(options, tmp_path):
 def test_without_headers_a_table_is_its_rows(file):
     headline, remark, blank, row, *_ = run("trace", file, "--no-headers", "-l", "app=job").stdout.splitlines()
     assert headline.endswith(": 5 cycles, 2 bound, 3 unschedulable")
-    assert remark == "(rows of pods with app=job; counts are of all)"
+    assert remark == "(showing pods with app=job; totals include all pods)"
     assert blank == ""
     assert row.split()[:3] == ["batch/job", "unschedulable", "0/2"]
 

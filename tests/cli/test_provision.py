@@ -87,7 +87,7 @@ def test_what_is_returned_stands_beside_what_is_bought_and_is_a_scenario(tmp_pat
     arguments = [*CONSOLIDATE, "--group-label", "pool", "--write-changes", changes]
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 0, result.output
-    assert "0.48 in place of 0.91 for 3 priced nodes, proven" in result.stdout
+    assert "0.48 instead of 0.91 for 3 priced nodes, proven" in result.stdout
     assert "2 nodes bought, then 4 moves" in result.stdout
     scenario = ["what-if", "provision-consolidate", "--scenario", changes, "-o", "json"]
     [after] = json.loads(CliRunner().invoke(main, scenario).stdout)["scenarios"]

@@ -44,8 +44,8 @@ def test_hints_answers_a_line_for_each_line(tmp_path):
 def test_hints_tells_a_person_who_wakes_and_why():
     result = run("hints", "-", text=lines(CASE, STAYS))
     assert "2 cases: 1 wake, 1 stay" in result.stdout
-    assert "NodeAdd: any such event counts" in result.stdout
-    assert "NodeAdd: the plugin does not wait for this" in result.stdout
+    assert "NodeAdd: every event of this type requeues the pod" in result.stdout
+    assert "NodeAdd: the plugin is not registered for this event" in result.stdout
 
 
 def test_hints_reads_malformed_selectors_without_complaint():
@@ -112,7 +112,9 @@ def test_a_plugin_without_hints_is_named():
     trace = [*TRACE[:2], {"at": 0.5, "op": "fail", "pod": "me", "plugins": ["NodeNome"]}]
     result = run("queue", "-", text=json.dumps({**SCRIPT, "trace": trace}))
     assert result.exit_code == 0
-    assert result.stderr == "kubestow: note: NodeNome has no hints, so every event counts for its pods\n"
+    assert (
+        result.stderr == "kubestow: note: NodeNome has no queueing hints, so every event requeues its pods\n"
+    )
 
 
 def without(document, field):
@@ -126,17 +128,17 @@ def without(document, field):
         pytest.param(
             "[]", "-: line 1: must be a map with id, plugin, pod, old, new and objects", id="no case"
         ),
-        pytest.param(lines(without(CASE, "id")), "-: line 1: id: required, as text", id="no name"),
+        pytest.param(lines(without(CASE, "id")), "-: line 1: id: required, as a string", id="no name"),
         pytest.param(
             lines({**CASE, "plugin": "NodeNome"}),
-            "-: case one: plugin: unknown plugin 'NodeNome'; known are SchedulingGates, ",
+            "-: case one: plugin: unknown plugin 'NodeNome'; choose from SchedulingGates, ",
             id="an unknown plugin",
         ),
         pytest.param(
             lines(without(CASE, "pod")), "-: case one: pod: must be a Kubernetes object", id="no pod"
         ),
         pytest.param(
-            lines({**CASE, "pod": NODE}), "-: case one: pod: must be the Pod", id="a node for a pod"
+            lines({**CASE, "pod": NODE}), "-: case one: pod: must be the pending Pod", id="a node for a pod"
         ),
         pytest.param(
             lines({**CASE, "old": {**NODE, "metadata": {"name": "m"}}}),
@@ -167,7 +169,9 @@ def script(*steps):
     [
         pytest.param("7", "-: script 1: must be a map with name, objects and trace", id="no script"),
         pytest.param(json.dumps([{"name": "s"}]), "-: s: trace: must be a list", id="no steps"),
-        pytest.param(script({"op": "pop"}), "-: s: step 1: at: must be a number of seconds", id="no time"),
+        pytest.param(
+            script({"op": "pop"}), "-: s: step 1: at: must be a non-negative number of seconds", id="no time"
+        ),
         pytest.param(
             script({"at": 0, "op": "jump"}), "-: s: step 1: op: must be one of event, pop", id="no step"
         ),
@@ -177,7 +181,9 @@ def script(*steps):
             id="back in time",
         ),
         pytest.param(script({"at": 0, "op": "event"}), "-: s: step 1: old: an event needs", id="no object"),
-        pytest.param(script({"at": 0, "op": "bound"}), "-: s: step 1: pod: required, as text", id="no pod"),
+        pytest.param(
+            script({"at": 0, "op": "bound"}), "-: s: step 1: pod: required, as a string", id="no pod"
+        ),
         pytest.param(
             script({"at": 0, "op": "fail", "pod": "me"}),
             "-: s: step 1: pod: default/me is not in flight",
@@ -264,11 +270,11 @@ def test_hints_lets_time_pass():
     [
         pytest.param({"time": "noon"}, "time: must be a time such as", id="no time"),
         pytest.param(
-            {"time": "2026-01-01T00:00:00Z", "new": NODE}, "time: is for a case in which nothing", id="both"
+            {"time": "2026-01-01T00:00:00Z", "new": NODE}, "time: cannot be combined with old", id="both"
         ),
         pytest.param(
             {"pod": {**POD, "spec": {**POD["spec"], "schedulerName": "mine"}}, "objects": [TIMEOUT]},
-            "pod.spec.schedulerName: no profile is called 'mine'; there are default-scheduler",
+            "pod.spec.schedulerName: unknown profile 'mine'; choose from default-scheduler",
             id="a pod of no profile",
         ),
     ],

@@ -50,7 +50,7 @@ def test_the_tables_tell_what_is_gained_and_by_which_moves():
         "shop/api-0 n-2 n-3",
         "",
         "Emptied: n-1, n-2",
-        "1 pod may not move: it has no controller that makes it again",
+        "1 pod may not move: it has no controller to recreate it",
     ]
 
 
@@ -98,7 +98,7 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
         pytest.param([HALF, "--goal", "cheapest"], "--goal cheapest needs --price KEY", id="no price"),
         pytest.param(
             [HALF, "--goal", "admit", "--price", "example.com/price"],
-            "--price requires --goal free-nodes or cheapest; --goal admit counts no price",
+            "--price requires --goal free-nodes or cheapest; --goal admit ignores prices",
             id="a price that plays no part",
         ),
         pytest.param(
@@ -112,7 +112,7 @@ def test_a_front_is_drawn_with_its_bounds(tmp_path):
         pytest.param([HALF, GANG, "--goal", "admit"], "rebalance takes one INSTANCE", id="two instances"),
         pytest.param(
             [HALF, "--goal", "admit", "--frontier", "--plot", "x.gif"],
-            "x.gif: the name of a figure",
+            "x.gif: the file name must end in",
             id="a GIF",
         ),
         pytest.param([HALF, "--goal", "admit", "--never-move", "a=("], "--never-move", id="a bad selector"),
@@ -128,4 +128,7 @@ def test_prices_too_fine_to_be_added_up_are_one_line(tmp_path):
     file = tmp_path / "dear.yaml"
     file.write_text(manifest(cluster(node("a").label(price="9000000000000000000"))))
     error = run(str(file), "--goal", "cheapest", "--price", "price", code=2).stderr
-    assert error.startswith("kubestow: error: price: prices of more than 9 decimals, or of more than 10^15 ")
+    assert error.startswith(
+        "kubestow: error: price: prices cannot be summed exactly with more than 9 "
+        "decimals, or a total above 10^15 "
+    )

@@ -105,7 +105,7 @@ def test_both_schedulers_are_known_and_only_the_optimal_one_has_bounds(made):
 def test_nothing_is_overwritten(suite):
     before = (suite / "suite.yaml").read_text()
     words = run("init", suite, "guard-service", code=2).stderr
-    assert words.startswith(f"kubestow: error: {suite}: {suite / 'suite.yaml'} is there already")
+    assert words.startswith(f"kubestow: error: {suite}: {suite / 'suite.yaml'} already exists")
     assert (suite / "suite.yaml").read_text() == before
 
 
@@ -223,7 +223,7 @@ def test_a_line_that_was_deleted_is_told_and_an_update_writes_it_again(suite):
     head, rest = before[: before.index('"../trap')], before[before.index('"../trap') :]
     file.write_text(head + rest.replace(line, "", 1))
     result = run("check", suite, "-q", code=1)
-    assert result.stderr == f"kubestow: {suite} does not pass: 1 known with other tiers\n"
+    assert result.stderr == f"kubestow: {suite} does not pass: 1 recorded with different tiers\n"
     rows = [row.split() for row in result.stdout.splitlines() if row.startswith("  ../")]
     assert rows == [["../trap.yaml", "greedy", "not", "known", "fallback", "0"]]
     run("run", suite, "--update", "-q")
@@ -234,7 +234,7 @@ def test_a_changed_round_is_told_and_not_compared_and_written_only_where_that_is
     (suite.parent / "full.yaml").write_text(round_of(1, 3))
     item = judged(suite, code=1)["../full.yaml"]
     assert (item["state"], item["rounds"]) == ("changed", [])
-    assert "its files are others" in item["reason"]
+    assert "its files changed" in item["reason"]
     before = known_of(suite)
     run("run", suite, "--update", "-q")
     assert known_of(suite) == before
@@ -307,8 +307,8 @@ WRONG = [
         "'--max-ratio': 'inf' is not a finite number",
     ),
     (["run", "SUITE", "--accept-worse"], "--accept-worse requires --update"),
-    (["check", "SUITE", "--against", "nowhere"], "--against: nowhere is neither a Python"),
-    (["init", "NOWHERE", "-"], "standard input (-) cannot be read again"),
+    (["check", "SUITE", "--against", "nowhere"], "--against: nowhere is neither a kubestow executable"),
+    (["init", "NOWHERE", "-"], "a suite requires files, not standard input"),
     (["init", "NOWHERE"], "Missing argument 'INSTANCE...'"),
 ]
 
@@ -352,7 +352,7 @@ def test_a_version_that_takes_far_more_than_another_one_does_not_pass(suite, tmp
     other = other_version(tmp_path, "exit 0")
     options = ["--only", "../free.yaml", "--against", other, "--repeats", "1", "--max-ratio", "2", "-q"]
     answer = run("check", suite, *options, code=1)
-    assert "does not pass: slower than 2 times: ../free.yaml, all together\n" in answer.stderr
+    assert "does not pass: time ratio above 2: ../free.yaml, all together\n" in answer.stderr
     assert re.search(rf"^  instance +{re.escape(__version__)} +0\.0\.9 +ratio$", answer.stdout, re.MULTILINE)
 
 

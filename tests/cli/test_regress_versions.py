@@ -55,7 +55,7 @@ def test_a_time_that_has_grown_since_an_installed_version_fails_the_check(suite,
     (tmp_path / "before/__main__.py").write_text(BEFORE)
     result, timing = checked(suite, installed(tmp_path / "env", tmp_path / "before"), 1.25)
     assert result.exit_code == 1
-    assert result.stderr.endswith("does not pass: slower than 1.25 times: ../round.yaml, all together\n")
+    assert result.stderr.endswith("does not pass: time ratio above 1.25: ../round.yaml, all together\n")
     assert (timing["version"], timing["otherVersion"]) == (__version__, "0.0.9")
     [row, total] = timing["instances"]
     assert row["ratio"] > 1.25
@@ -95,4 +95,4 @@ def test_an_environment_without_kubestow_is_told(suite, tmp_path):
     python = Path(tmp_path / "env/bin/python")
     result = CliRunner().invoke(main, ["regress", "check", str(suite), "--against", str(python)])
     assert result.exit_code == 2
-    assert f"--against: {python} is neither a Python that has kubestow installed" in result.stderr
+    assert f"--against: {python} is neither a kubestow executable" in result.stderr

@@ -84,10 +84,8 @@ def test_a_page_can_do_without_the_instance(folder):
 @pytest.mark.parametrize(
     "name, words",
     [
-        pytest.param("/no/such/file.yaml", "the instance /no/such/file.yaml is not here", id="a file"),
-        pytest.param(
-            "live:prod", "the cluster live:prod has moved on since; a snapshot", id="a live cluster"
-        ),
+        pytest.param("/no/such/file.yaml", "the instance /no/such/file.yaml was not found", id="a file"),
+        pytest.param("live:prod", "the live cluster live:prod may have changed", id="a live cluster"),
     ],
 )
 def test_an_instance_that_is_gone_is_a_note(folder, name, words):
@@ -102,7 +100,7 @@ def test_a_plan_that_does_not_hold_makes_no_page(folder):
     arguments = [str(folder / "plan.json"), "--instance", str(folder / "other.yaml"), "-o", str(page)]
     result = invoke("report", *arguments, code=1)
     assert "other.yaml: the plan fails its replay" in result.stderr
-    assert "a report needs the plan's own instance" in result.stderr
+    assert "a report needs the plan's instance" in result.stderr
     assert not page.exists()
 
 
@@ -196,13 +194,13 @@ def test_an_answer_stands_beside_the_reason_and_one_of_another_round_is_refused(
     plan, page = str(folder / "plan.json"), folder / "why.html"
     answer = invoke("explain", str(folder / "cluster.yaml"), "waits", "--why", "-o", "json").stdout
     invoke("report", plan, "--why", "-", "-o", str(page), text=answer)
-    assert "default/waits cannot run by any plan: 9 cpu wanted" in page.read_text()
+    assert "default/waits cannot run in any plan: 9 cpu requested" in page.read_text()
     document = json.loads(answer)
     for change, words in (
-        ({"instance": "other"}, "-: instance: is 'other', and the plan is of "),
-        ({"limits": {"maxEvictions": 0}}, "-: limits: are other limits on evictions than those of the plan"),
-        ({"pods": 3}, "-: no document of `kubestow explain --why -o json`: "),
-        ({"answer": "never"}, "-: no document of `kubestow explain --why -o json`: "),
+        ({"instance": "other"}, "-: instance: is 'other', but the plan is for "),
+        ({"limits": {"maxEvictions": 0}}, "-: limits: do not match the plan's eviction limits"),
+        ({"pods": 3}, "-: not valid output of `kubestow explain --why -o json`: "),
+        ({"answer": "never"}, "-: not valid output of `kubestow explain --why -o json`: "),
     ):
         text = json.dumps({**document, **change})
         result = invoke("report", plan, "--why", "-", "-o", str(page), text=text, code=2)

@@ -48,7 +48,7 @@ def test_that_nothing_helps_is_an_answer_where_it_cannot_be_saved_either(instanc
     file = tmp_path / "least.yaml"
     code, out, err = run("suggest", instance, "w", "--save", str(file), "--costs", never(tmp_path))
     assert code == 0
-    assert "nothing in the menu helps" in " ".join(out.split())
+    assert "no available change helps" in " ".join(out.split())
     assert f"{file} was not written: there is no suggestion" in " ".join(err.split())
     assert not file.exists()
 

@@ -93,7 +93,7 @@ def test_the_log_may_go_to_standard_output():
 def test_log_and_metrics_are_two_files(scenario, tmp_path):
     result = invoke(scenario, "--log", str(tmp_path / "x"), "--metrics", str(tmp_path / "." / "x"))
     assert result.exit_code == 2
-    assert "--log and --metrics cannot be one file" in result.stderr
+    assert "--log and --metrics must be different files" in result.stderr
 
 
 def test_a_folder_of_scenarios_is_one_line(tmp_path):
@@ -161,5 +161,5 @@ def test_pods_whose_workloads_the_cluster_lacks_are_told(tmp_path):
     assert result.exit_code == 0
     (note,) = (line for line in result.stderr.splitlines() if "note" in line)
     assert note.startswith(
-        "kubestow: note: s: 1 pod depends on ReplicaSets, of which the input has none, so nothing"
+        "kubestow: note: s: 1 pod depends on ReplicaSets, of which the input has none, so deleted"
     )

@@ -132,7 +132,7 @@ def test_every_table_is_in_every_format(place):
     titles = [
         "Where greedy is optimal",
         "How far greedy is behind",
-        "Variants against each other",
+        "Pairwise comparison of variants",
         "Time to proof",
         "Performance profiles",
     ]
@@ -149,7 +149,7 @@ def test_the_page_is_also_a_report(place, tmp_path):
     assert (tmp_path / "page.html").read_text() == report(place, "-o", "html")
     refused = run("report", place / "out", "--plot", tmp_path / "a.svg")
     assert refused.exit_code == 2
-    assert "of a study's folder there is a page alone" in refused.stderr
+    assert "a study folder can only be rendered as an HTML page" in refused.stderr
 
 
 def test_csv_has_a_line_with_its_n_for_each_number(place):
@@ -203,11 +203,11 @@ WRONG = [
         ["good.yaml", "--into", "out", "--time-limit", "3"],
         "--time-limit cannot be combined with --into: set it in the study file",
     ),
-    ("a study file alone", ["good.yaml"], "good.yaml is a study file: --into DIR runs it"),
+    ("a study file alone", ["good.yaml"], "good.yaml is a study file: run it with --into DIR"),
     (
         "a study file beside an instance",
         ["node.yaml", "good.yaml"],
-        "good.yaml is a study file: --into DIR runs it",
+        "good.yaml is a study file: run it with --into DIR",
     ),
     ("rows without a folder", ["good.yaml", "--rows", "csv"], "--rows requires --into"),
     ("resuming without a folder", ["good.yaml", "--resume"], "--resume requires --into"),
@@ -250,7 +250,7 @@ def test_a_terminal_has_a_line_for_each_worker():
     progress.started(one)
     progress.started(two)
     assert describe(progress).splitlines() == [
-        "1 of 5 runs done; no run is done yet",
+        "1 of 5 runs done; no run has finished yet",
         "worker 1: a, 0 s",
         "worker 2: b, 0 s",
     ]

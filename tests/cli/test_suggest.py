@@ -53,12 +53,17 @@ def test_a_namespace_is_where_the_pod_is():
 
 
 def test_where_no_pod_is_left_out_there_is_nothing_to_ask():
-    assert run("zone-spread-dead-end", "--all-pending").stdout == "zone-spread-dead-end: no pod is left out\n"
+    assert (
+        run("zone-spread-dead-end", "--all-pending").stdout
+        == "zone-spread-dead-end: no pod is left unscheduled\n"
+    )
 
 
 def test_a_pod_that_the_best_round_places_needs_no_change():
     text = run("zone-spread-dead-end", "web-5").stdout
-    assert text == "zone-spread-dead-end: shop/web-5 runs in a best round as it is (priority 100)\n"
+    assert (
+        text == "zone-spread-dead-end: shop/web-5 runs in an optimal plan without any change (priority 100)\n"
+    )
 
 
 def test_other_costs_are_another_first_suggestion(tmp_path):
@@ -89,7 +94,7 @@ def test_a_node_of_a_group_is_added(tmp_path):
         pytest.param([], "one POD or GROUP or --all-pending", id="nothing at all"),
         pytest.param(["a", "b", "c"], "expected one INSTANCE", id="two instances"),
         pytest.param(["suggest-cordon", "web-9"], "there is no pod 'web-9'", id="a pod that is not there"),
-        pytest.param(["suggest-cordon", "web-0"], "is on node n-1 already", id="a pod that runs"),
+        pytest.param(["suggest-cordon", "web-0"], "is already on node n-1", id="a pod that runs"),
     ],
 )
 def test_what_cannot_be_asked_is_told_in_one_line(arguments, message):

@@ -74,7 +74,7 @@ def test_a_profile_comes_from_a_file(tmp_path):
 
 def test_rows_are_filtered_and_wide():
     text = run(WEB, "--zone-down", "a", "-l", "app=web", "-o", "wide").stdout
-    assert "(rows of pods with app=web; counts are of all)" in text
+    assert "(showing pods with app=web; totals include all pods)" in text
     row = next(line for line in text.splitlines() if line.startswith("  shop/web-7d4-0"))
     assert row.split()[1:3] == ["100", "web"]
     assert "shop/crunch-0  " not in text
@@ -87,11 +87,11 @@ def test_rows_are_filtered_and_wide():
         pytest.param(["--scenario", "-", "--profile", "-"], "(-) can be read only once", id="twice"),
         pytest.param([WEB, "--cordon", "a-1"], "what-if takes one INSTANCE", id="two instances"),
         pytest.param(["--cordon", "n9"], "changes[0]: cordon: there is no Node n9", id="no such node"),
-        pytest.param(["--scale", "web=3"], "'web' names no object", id="no kind"),
+        pytest.param(["--scale", "web=3"], "'web' is not an object reference", id="no kind"),
         pytest.param(["--add-nodes", "big=1"], "there is no node group 'big'", id="no group"),
         pytest.param(["--scenario", "nowhere.yaml"], "nowhere.yaml: no such file", id="no file"),
         pytest.param(["--save", "x.yaml"], "--save requires a change option", id="nothing"),
-        pytest.param(["--set", "pod/shop/report:spec.x=1"], "spec.x: an unknown field", id="no such field"),
+        pytest.param(["--set", "pod/shop/report:spec.x=1"], "spec.x: unknown field", id="no such field"),
     ],
 )
 def test_a_fault_is_one_line(options, words):
@@ -103,5 +103,5 @@ def test_a_fault_is_one_line(options, words):
 def test_a_note_is_told():
     result = run(WEB, "--set", "deploy/shop/web:spec.template.spec.priority=1", "-q")
     assert result.stderr == ""
-    assert "note: Deployment shop/web: the template holds for pods to come" in result.stdout
+    assert "note: Deployment shop/web: the template applies to new pods only" in result.stdout
     assert "Nothing changes for any pod." in result.stdout

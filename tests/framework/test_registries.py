@@ -42,13 +42,13 @@ def test_the_registries_agree():
         pytest.param(
             {},
             {"Toy": Toy},
-            "FACTORIES: Toy is there, but no entry in PLUGINS of that name filters or scores",
+            "FACTORIES: Toy is registered, but no entry in PLUGINS of that name filters or scores",
             id="a class without an entry would never be called",
         ),
         pytest.param(
             entry(QUEUE_SORT),
             {"Toy": Toy},
-            "FACTORIES: Toy is there, but no entry in PLUGINS of that name filters or scores",
+            "FACTORIES: Toy is registered, but no entry in PLUGINS of that name filters or scores",
             id="a class whose entry has no point for it would never be called",
         ),
         pytest.param(
@@ -66,7 +66,7 @@ def test_the_registries_agree():
         pytest.param(
             {"Other": PluginEntry("Other", frozenset({FILTER}), hints=False)},
             {"Other": Toy},
-            "FACTORIES: Other makes a plugin that calls itself Toy",
+            "FACTORIES: Other creates a plugin named Toy",
             id="a class goes by its own name",
         ),
     ],
@@ -93,13 +93,13 @@ def test_a_plugin_has_its_class(entries, factories, message):
         pytest.param(
             entry(FILTER),
             {"Toy": object},
-            "HINT_PLUGINS: Toy is there, but no entry in PLUGINS of that name has hints=True",
+            "HINT_PLUGINS: Toy is registered, but no entry in PLUGINS of that name has hints=True",
             id="hints that the entry denies",
         ),
         pytest.param(
             {},
             {"Toy": object},
-            "HINT_PLUGINS: Toy is there, but no entry in PLUGINS of that name has hints=True",
+            "HINT_PLUGINS: Toy is registered, but no entry in PLUGINS of that name has hints=True",
             id="hints of a plugin that is not known",
         ),
     ],
@@ -113,7 +113,7 @@ def test_a_plugin_has_the_hints_that_its_entry_says(entries, hints, message):
 
 
 def test_a_name_is_registered_once():
-    with pytest.raises(RegistryError, match=r"^FACTORIES: Toy is there twice; once is enough$"):
+    with pytest.raises(RegistryError, match=r"^FACTORIES: Toy is listed twice; remove one$"):
         by_name("FACTORIES", (Toy, Scorer))
 
 
@@ -131,6 +131,6 @@ def test_whether_a_plugin_has_hints_must_be_said():
 )
 def test_a_plugin_that_would_never_be_called(points, named):
     toy = PluginEntry("Toy", points, hints=False)
-    text = f"PLUGINS: Toy: the extension points are {named}; known are filter, score"
+    text = f"PLUGINS: Toy: the extension points are {named}; choose from filter, score"
     with pytest.raises(RegistryError, match=f"^{re.escape(text)}$"):
         check_points([toy], (FILTER, SCORE))

@@ -240,7 +240,7 @@ def test_deep_nesting_is_an_error_and_no_crash():
 
 
 def test_gzip_is_not_this_modules_business():
-    with pytest.raises(InputError, match="is not text"):
+    with pytest.raises(InputError, match="is not valid UTF-8"):
         documents(gzip.compress(b"a: 1"))
 
 
@@ -257,5 +257,5 @@ def test_text_is_looked_at_in_pieces_of_any_length(piece, monkeypatch):
 )
 def test_what_is_no_text_is_told_with_its_place(end, piece, monkeypatch):
     monkeypatch.setattr(documents_room, "_PIECE", piece)
-    with pytest.raises(InputError, match=r"^f\.yaml: is not text in UTF-8: byte 10 cannot be read$"):
+    with pytest.raises(InputError, match=r"^f\.yaml: is not valid UTF-8: byte 10 cannot be decoded$"):
         documents("a: zoë 🚀".encode()[:-4] + b"##" + end)

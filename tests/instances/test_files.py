@@ -102,14 +102,14 @@ def test_gzip_data_of_several_members_is_unpacked_whole(data, members, level, ze
 def test_gzip_data_that_ends_early_is_refused(data):
     packed = gzip.compress(bytes(range(256)) * 3)
     cut = packed[: data.draw(st.integers(2, len(packed) - 1))]
-    with pytest.raises(InputError, match="is not whole gzip data"):
+    with pytest.raises(InputError, match="is truncated or damaged gzip data"):
         files.unpack("f", cut)
 
 
 @pytest.mark.parametrize("content", [b"\0", b" ", b"a: b\n"], ids=["zeros", "blanks", "maps"])
 def test_a_small_file_that_unpacks_to_very_much_is_refused(tmp_path, content):
     (tmp_path / "f.yaml.gz").write_bytes(gzip.compress(content * (70 * 2**20 // len(content))))
-    with pytest.raises(InputError, match=r"gzip data that unpacks to .* MiB and more is too much to read"):
+    with pytest.raises(InputError, match=r"gzip data is too large: it unpacks to at least .* MiB"):
         load_snapshot([tmp_path / "f.yaml.gz"])
 
 
@@ -119,7 +119,7 @@ def test_a_large_file_may_unpack_to_much(monkeypatch):
     assert len(text) > 100 * 1000
     assert files.unpack("f", gzip.compress(text)) == text
     monkeypatch.setattr(compression, "MAX_UNPACKED", 5000)
-    with pytest.raises(InputError, match="too much to read"):
+    with pytest.raises(InputError, match="gzip data is too large"):
         files.unpack("f", gzip.compress(text))
 
 
@@ -133,7 +133,7 @@ def laughs(levels, kind="[{}]"):
 
 
 def test_a_document_that_is_all_aliases_is_refused_before_it_grows():
-    with pytest.raises(InputError, match=r"^f: line \d: aliases repeat too much: \d+ values, where"):
+    with pytest.raises(InputError, match=r"^f: line \d: excessive alias expansion: \d+ values from"):
         list(read_documents("f", laughs(9)))
 
 
@@ -142,7 +142,7 @@ def test_lists_within_lists_by_aliases_are_refused_before_they_are_unrolled():
     for n in range(1, 9):
         items = ", ".join([f"*i{n - 1}"] * 10)
         rows.append(f"i{n}: &i{n} {{apiVersion: v1, kind: List, items: [{items}]}}")
-    with pytest.raises(InputError, match="aliases repeat too much"):
+    with pytest.raises(InputError, match="excessive alias expansion"):
         list(read_documents("f", "\n".join(rows).encode()))
 
 
@@ -188,7 +188,7 @@ CROWDS = [
 
 @pytest.mark.parametrize("objects, where", [row[1:] for row in CROWDS], ids=[row[0] for row in CROWDS])
 def test_more_pods_than_a_cluster_can_hold_are_not_made(objects, where):
-    with pytest.raises(InputError, match=f"^objects: {where}: would bring --expand to .* pods; 150000 is"):
+    with pytest.raises(InputError, match=f"^objects: {where}: would bring --expand to .* pods; the limit is"):
         snapshot_of(objects, expand=True)
     assert snapshot_of(objects).pods == ()
 
@@ -212,5 +212,5 @@ def test_pods_that_are_there_do_not_count(monkeypatch):
     for kind in ("StatefulSet", "ReplicaSet"):
         made = snapshot_of([workload(kind, replicas=5), *pods], expand=True)
         assert len(made.pods) == 5
-        with pytest.raises(InputError, match="2 is the most"):
+        with pytest.raises(InputError, match="the limit is 2"):
             snapshot_of([workload(kind, replicas=6), *pods], expand=True)

@@ -183,7 +183,10 @@ def test_a_guard_keeps_a_budget_from_lesser_pods():
 
 
 REFUSED = {
-    "a value below the range": ({"nodes": 0}, "nodes=0: the value must be an integer from 1 to 100,000"),
+    "a value below the range": (
+        {"nodes": 0},
+        "nodes=0: the value must be an integer from 1 to 100,000",
+    ),
     "a share above one": ({"density": 1.5}, "density=1.5: the value must be a number from 0 to 1"),
     "no number": ({"density": float("nan")}, "density=nan: the value must be a number from 0 to 1"),
     "a fraction of an integer": ({"nodes": 2.5}, "nodes=2.5: the value must be an integer"),
@@ -205,7 +208,7 @@ def test_a_wrong_knob_is_told(knobs, words):
 
 
 def test_an_unknown_family_is_told():
-    with pytest.raises(KubestowError, match="there is no family 'nope'; there are packing, "):
+    with pytest.raises(KubestowError, match="there is no family 'nope'; choose from packing, "):
         generate("nope")
 
 

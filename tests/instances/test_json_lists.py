@@ -159,7 +159,7 @@ def test_several_dumps_in_one_file_are_read_in_slices(monkeypatch):
         ),
         pytest.param(
             json.dumps(DUMP, indent=4).replace('"name": "p9"', '"name": 9'),
-            "f.json: Pod default/9: metadata.name: must be text (in quotes), not 9",
+            "f.json: Pod default/9: metadata.name: must be a string (in quotes), not 9",
             id="a fault of an object is told with its name",
         ),
         pytest.param(

@@ -185,7 +185,7 @@ def test_a_note_counts_pods():
     pods[1]["metadata"] = {"name": "q"}
     (line,) = missing_kinds(snapshot_of(pods))
     assert line.startswith(
-        "2 pods depend on PersistentVolumeClaims, of which the input has none, so each counts"
+        "2 pods depend on PersistentVolumeClaims, of which the input has none, so each is treated"
     )
 
 
@@ -329,9 +329,9 @@ def test_the_table_of_fields_speaks_of_models_and_of_what_they_leave_out():
 def test_notes_count_what_is_alike_and_name_the_first():
     pods = [pod(f"p{n}", tolerationz=[]) for n in range(3)] + [pod("q", nodSelector={})]
     assert snapshot_of(pods, name="f").notes == (
-        "f: Pod default/p0: spec.tolerationz: an unknown field, which is ignored (and 2 more like it);"
+        "f: Pod default/p0: spec.tolerationz: unknown field ignored (and 2 more like it);"
         " did you mean tolerations?",
-        "f: Pod default/q: spec.nodSelector: an unknown field, which is ignored; did you mean nodeSelector?",
+        "f: Pod default/q: spec.nodSelector: unknown field ignored; did you mean nodeSelector?",
     )
 
 
@@ -346,5 +346,5 @@ def test_a_required_field_that_is_misspelt_is_named_in_the_error():
     with pytest.raises(InputError) as caught:
         snapshot_of([pod(topologySpreadConstraints=[SPREAD, wrong])])
     assert str(caught.value).endswith(
-        "spec.topologySpreadConstraints[1].topologyKey: required; there is toplogyKey, which is unknown"
+        "spec.topologySpreadConstraints[1].topologyKey: required; found the unknown field toplogyKey"
     )

@@ -130,8 +130,8 @@ def test_columns_that_some_lists_lack_may_be_absent(tmp_path):
         pytest.param("a,-1,1,0,0", "row 3: cpu_milli: must be an integer, not '-1'", id="below zero"),
         pytest.param("a,1,1,,0", "row 3: num_gpu: must be an integer, not ''", id="an empty cell"),
         pytest.param(",1,1,0,0", "row 3: name: required", id="no name"),
-        pytest.param("web,1,1,0,0", "row 3: name: 'web' is there already, in row 2", id="a name twice"),
-        pytest.param("a,1,1,0", "row 3: has 4 cells where the heading has 5", id="a cell too few"),
+        pytest.param("web,1,1,0,0", "row 3: name: 'web' already appears in row 2", id="a name twice"),
+        pytest.param("a,1,1,0", "row 3: has 4 cells but the header has 5", id="a cell too few"),
         pytest.param(
             "a,1,1,0,5", "row 3: gpu_milli: must be 0 if num_gpu is 0, not 5", id="a share of no GPU"
         ),
@@ -159,9 +159,9 @@ def test_a_row_that_is_wrong_is_named(row, complaint, tmp_path):
 @pytest.mark.parametrize(
     "nodes, complaint",
     [
-        pytest.param(b"", "row 1: sn: no such column in the heading", id="empty"),
-        pytest.param(b"sn,cpu_milli\n", "row 1: memory_mib: no such column in the heading", id="short"),
-        pytest.param(b"\xff\xfe\xff", "is not text in UTF-8: byte 0 cannot be read", id="no text"),
+        pytest.param(b"", "row 1: sn: no such column in the header", id="empty"),
+        pytest.param(b"sn,cpu_milli\n", "row 1: memory_mib: no such column in the header", id="short"),
+        pytest.param(b"\xff\xfe\xff", "is not valid UTF-8: byte 0 cannot be decoded", id="no text"),
         pytest.param(
             b"sn,cpu_milli,memory_mib,gpu,model\nn,1,1,129,T4\n",
             "row 2: gpu: must be at most 128, not 129",
@@ -187,7 +187,7 @@ def test_a_qos_class_that_nobody_knows_is_refused(tmp_path):
 
 
 def test_more_nodes_than_there_are_cannot_be_taken():
-    with pytest.raises(InputError, match="has 3 nodes, not the 4 asked for"):
+    with pytest.raises(InputError, match="has 3 nodes, not the 4 requested"):
         load(nodes=4)
 
 
@@ -208,8 +208,8 @@ def test_options_are_read(text, expected):
     [
         ("gpu=summed", "unknown option 'gpu'"),
         ("gpus=none", "gpus=none: the value must be devices or summed"),
-        ("nodes=0", "nodes=0: the value must be an integer from 1"),
-        ("pods", "pods=: the value must be an integer from 1"),
+        ("nodes=0", "nodes=0: the value must be an integer of at least 1"),
+        ("pods", "pods=: the value must be an integer of at least 1"),
         ("qos=yes", "qos=yes: the value must be true or false"),
     ],
 )

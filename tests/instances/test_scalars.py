@@ -199,5 +199,5 @@ def test_a_key_is_the_text_that_kubectl_makes_of_it(text, name):
 
 @pytest.mark.parametrize("text", ["~", "", str(2**63)])
 def test_what_kubectl_takes_for_no_key_is_an_error(text):
-    with pytest.raises(ValueError, match="must be text"):
+    with pytest.raises(ValueError, match="must be a string"):
         key(text)

@@ -38,13 +38,13 @@ CROWD = (
         pytest.param(
             GOOD + f"events: [{{at: 1s, add: [{CROWD}]}}]",
             "events[0].add[0]",
-            "150000 is the most",
+            "the limit is 150000",
             id="a billion replicas that come",
         ),
         pytest.param(
             GOOD.replace("nodes:", f"objects: [{CROWD}], nodes:"),
             "spec",
-            "150000 is the most",
+            "the limit is 150000",
             id="a billion replicas",
         ),
         pytest.param(
@@ -141,7 +141,7 @@ CROWD = (
             GOOD + "events: [{at: 0s, arrivals: {for: 1m, rate: 1e9, pods: [{pod: {metadata: {name: p}, "
             "spec: {containers: [{name: m}]}}}]}}]",
             "events[0].arrivals.rate",
-            "would bring 6e+10 pods; 150000 is the most",
+            "would create 6e+10 pods; the limit is 150000",
             id="more arrive than any cluster takes",
         ),
         *(

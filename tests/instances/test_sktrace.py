@@ -90,7 +90,7 @@ def test_a_trace_without_any_node_to_run_on_is_refused(trace, cluster):
     written(trace, event(0, pod("a")))
     scenario = trace.with_name("s.yaml")
     scenario.write_text(f"trace: {trace.name}\ncluster: {cluster}")
-    with pytest.raises(InputError, match=r"s\.yaml: cluster\.nodes: none are there: a trace has no nodes"):
+    with pytest.raises(InputError, match=r"s\.yaml: cluster\.nodes: no nodes: a trace has no nodes"):
         load_scenario(scenario)
     group = "{groups: [{name: g, template: {allocatable: {cpu: 2}}}]}"
     scenario.write_text(f"trace: {trace.name}\ncluster: {cluster}\nautoscaler: {group}")
@@ -115,7 +115,7 @@ REFUSED = {
     "an event without a time": (lambda path: written(path, {}), "events[0].ts", "a time in whole seconds"),
     "what is no object": (lambda path: written(path, event(0, "a")), "events[0].applied_objs[0]", "is no"),
     "a pod of nothing": (lambda path: written(path, event(0, EMPTY)), "Pod shop/a", "spec.containers"),
-    "a crowd": (lambda path: written(path, event(0, CROWD)), "spec", "150000 is the most"),
+    "a crowd": (lambda path: written(path, event(0, CROWD)), "spec", "the limit is 150000"),
     "a file that ends too early": (cut, "", "ends too early"),
     "two traces in one file": (glued, "", "it has trailing data"),
     "a text": (lambda path: path.write_text("kind: Scenario"), "", "is not MessagePack"),

@@ -37,7 +37,7 @@ def test_costs_and_limits_are_read(load):
         ("{kind: WhatIf}", "kind: must be StepCosts"),
         ("{costs: {request: 0}}", "costs.request: must be an integer from 1 to 1000, or never, not 0"),
         ("{costs: {request: always}}", "costs.request: must be an integer"),
-        ("{costs: {requests: 2}}", "costs.requests: unknown field; known are "),
+        ("{costs: {requests: 2}}", "costs.requests: unknown field; choose from "),
         ("{limits: {request: 0.5}}", "limits.request: must be a share from 1% to 100%"),
         ("{limits: {skew: 2}}", "limits.skew: unknown field"),
         ("{prices: {}}", "prices: unknown field"),

@@ -120,7 +120,7 @@ def test_rounding_goes_up(text, milli, units):
 
 
 def test_a_number_without_a_finite_decimal_spelling_cannot_be_written():
-    with pytest.raises(ValueError, match="no finite decimal spelling"):
+    with pytest.raises(ValueError, match="no finite decimal representation"):
         format_quantity(Fraction(1, 3))
 
 

@@ -45,7 +45,7 @@ PRINTED = [
     ("a pod that cannot run, by counting", "why", "explain why-four-wait render --why"),
     ("a pod that cannot run, by search", "why", "explain why-four-wait lens --why --cores 2"),
     ("a group that cannot run", "why", "explain why-four-wait train --why"),
-    ("a pod that the best round places", "why", "explain zone-spread-dead-end web-5 --why"),
+    ("a pod that the optimal plan places", "why", "explain zone-spread-dead-end web-5 --why"),
     ("a pod that others would pay for", "why", "explain min-domains-three-nodes kiosk-6 --why"),
     ("a drain that is possible", "drain", "drain drain-one-order --all-nodes --rolling 1"),
     ("moves and their front", "rebalance", "rebalance rebalance-half-used --goal free-nodes --frontier"),

@@ -110,7 +110,7 @@ NODES = [
         [term(fields=[ask("metadata.name", "In", "n1", "n2")])],
         False,
     ),
-    ("an unknown field does not parse", [term(fields=[ask("spec.x", "NotIn", "y")])], False),
+    ("unknown field does not parse", [term(fields=[ask("spec.x", "NotIn", "y")])], False),
     ("Gt with text does not parse", [term(ask("cores", "Gt", "many"))], False),
     ("NotIn with an illegal label value does not parse", [term(ask("disk", "NotIn", "no blanks"))], False),
     ("In without values does not parse", [term(ask("disk", "NotIn"))], False),

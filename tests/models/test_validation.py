@@ -183,7 +183,7 @@ ACCEPTED = [
         {"schedulingPolicy": {"basic": {"desiredCount": 4}}},
     ),
     (
-        "a group of groups",
+        "a composite pod group",
         "CompositePodGroup",
         {"schedulingPolicy": {"gang": {"minGroupCount": 2}}, "workloadRef": FROM_TEMPLATE},
     ),

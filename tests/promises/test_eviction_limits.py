@@ -219,9 +219,9 @@ def test_the_options_of_a_search_are_those_of_the_round():
 @pytest.mark.parametrize(
     "limits, words",
     [
-        pytest.param((2, None), "3 pods are evicted, and at most 2 may be", id="too many evictions"),
+        pytest.param((2, None), "3 pods are evicted, but the limit is 2", id="too many evictions"),
         pytest.param(
-            (None, None, "app=db"), "default/u is evicted, which is never to be", id="one is spared"
+            (None, None, "app=db"), "default/u is evicted, but is protected from eviction", id="one is spared"
         ),
     ],
 )
@@ -231,7 +231,7 @@ def test_the_replay_refuses_a_plan_that_breaks_a_limit(limits, words):
 
 
 def test_the_replay_refuses_a_plan_with_too_many_violations():
-    with pytest.raises(ReplayFailure, match="2 victims violate their budgets, and at most 1 may"):
+    with pytest.raises(ReplayFailure, match="2 victims violate their budgets, but the limit is 1"):
         replay(build_cluster(limited(COVERED, None, 1)), solve(COVERED, OPTIONS))
 
 
@@ -252,7 +252,7 @@ def test_a_search_keeps_no_plan_that_breaks_a_limit(within, limits):
 
 
 def test_a_plan_names_the_limits_of_its_round():
-    with pytest.raises(ReplayFailure, match="limits are not those of the round"):
+    with pytest.raises(ReplayFailure, match="limits do not match the round's"):
         replay(build_cluster(limited(FULL, 3)), solve(FULL, OPTIONS))
 
 
@@ -261,10 +261,10 @@ def test_greedy_makes_no_preemption_that_would_exceed_a_limit():
     _, greedy = solve_and_replay(limited(FULL, 1))
     assert greedy.placed() == {"default/q": "b"}
     [left_out] = greedy.unschedulable
-    assert left_out.message.endswith("preemption: not made: it would exceed the limits on evictions.")
+    assert left_out.message.endswith("preemption: skipped: it would exceed the eviction limits.")
 
 
 def test_greedy_says_that_no_pod_is_to_be_evicted_where_none_may():
     _, greedy = solve_and_replay(limited(FULL, 0))
     ends = {left_out.message.partition("preemption: ")[2] for left_out in greedy.unschedulable}
-    assert ends == {"not made: no pod is to be evicted."}
+    assert ends == {"skipped: evictions are disabled."}

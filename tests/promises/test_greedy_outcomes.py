@@ -54,7 +54,7 @@ ROWS = [
         ),
         # p is nominated to a, q binds on c; then p's zone has one too many
         {scheduled(50): 1, evicted(50, 0): 1},
-        "default/v leaves and no preemptor comes to its node",
+        "default/v is evicted but no preemptor is placed on its node",
         # q after p
         {scheduled(100): 1, scheduled(50): 1, evicted(50, 0): 1},
     ),

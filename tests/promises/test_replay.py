@@ -39,16 +39,16 @@ TAMPERINGS = [
         steps(Step(bind="default/p", node="x")),
         "step 0 names an unknown pod or node",
     ),
-    Tampering("a pod bound twice", steps(*STEPS, BIND_R), "step 4 binds default/r, which does not wait"),
+    Tampering("a pod bound twice", steps(*STEPS, BIND_R), "step 4 binds default/r, which is not pending"),
     Tampering(
         "a gated pod bound",
         steps(Step(bind="default/g", node="b")),
-        "step 0 binds default/g, which does not wait",
+        "step 0 binds default/g, which is not pending",
     ),
     Tampering(
         "a running pod bound",
         steps(Step(bind="default/v", node="b")),
-        "step 0 binds default/v, which does not wait",
+        "step 0 binds default/v, which is not pending",
     ),
     Tampering(
         "bound while the victim holds its room",
@@ -61,16 +61,20 @@ TAMPERINGS = [
         "step 0 binds default/p to b: NodeAffinity: node(s) didn't match Pod's node affinity/selector",
     ),
     Tampering(
-        "gone before it was marked", steps(LEAVE, BIND_P), "step 0 takes default/v away before it is marked"
+        "gone before it was marked", steps(LEAVE, BIND_P), "step 0 removes default/v before it is marked"
     ),
-    Tampering("marked twice", steps(MARK, MARK), "step 1 marks default/v, which terminates already"),
-    Tampering("gone twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which does not run"),
+    Tampering("marked twice", steps(MARK, MARK), "step 1 marks default/v, which is already terminating"),
+    Tampering("gone twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"),
     Tampering(
-        "who waits is marked", steps(Step(mark="default/q")), "step 0 moves default/q, which does not run"
+        "who waits is marked", steps(Step(mark="default/q")), "step 0 moves default/q, which is not running"
     ),
-    Tampering("marked for nothing", steps(MARK, BIND_R), "default/v is marked and never leaves"),
     Tampering(
-        "a wasted eviction", steps(MARK, LEAVE, BIND_R), "default/v leaves and no preemptor comes to its node"
+        "marked for nothing", steps(MARK, BIND_R), "default/v is marked for eviction but never removed"
+    ),
+    Tampering(
+        "a wasted eviction",
+        steps(MARK, LEAVE, BIND_R),
+        "default/v is evicted but no preemptor is placed on its node",
     ),
     Tampering(
         "a newcomer evicted",
@@ -78,60 +82,64 @@ TAMPERINGS = [
         "default/r is bound and evicted in the same round",
     ),
     Tampering(
-        "a binding is not listed", lists(bindings=lambda _: ()), "bindings and nominations are not what"
+        "a binding is not listed", lists(bindings=lambda _: ()), "bindings and nominations do not match"
     ),
     Tampering(
         "a binding of nobody's steps",
         lists(bindings=lambda plan: (*plan.bindings, Binding(pod="default/q", node="b"))),
-        "bindings and nominations are not what",
+        "bindings and nominations do not match",
     ),
     Tampering(
         "a nomination to another node",
         lists(nominations=lambda _: (Nomination(pod="default/p", node="b", victims=("default/v",)),)),
-        "bindings and nominations are not what",
+        "bindings and nominations do not match",
     ),
-    Tampering("an eviction is not listed", lists(evictions=lambda _: ()), "evictions are not who leaves"),
+    Tampering("an eviction is not listed", lists(evictions=lambda _: ()), "evictions do not match"),
     Tampering(
         "an eviction listed twice",
         lists(evictions=lambda plan: plan.evictions * 2),
-        "evictions are not who leaves",
+        "evictions do not match",
     ),
     Tampering(
-        "who was left out is not listed", lists(unschedulable=lambda _: ()), "unschedulable is not who"
+        "who was left out is not listed", lists(unschedulable=lambda _: ()), "unschedulable does not match"
     ),
-    Tampering("a tier is better than it is", tier(0, value=2), "are not the valuation"),
-    Tampering("a tier of another name", tier(0, name="scheduled[priority=7]"), "are not the valuation"),
-    Tampering("a tier of the other sense", tier(1, sense="max"), "are not the valuation"),
-    Tampering("a tier is missing", lists(tiers=lambda plan: plan.tiers[1:]), "are not the valuation"),
+    Tampering("a tier is better than it is", tier(0, value=2), "do not match the recomputed values"),
+    Tampering(
+        "a tier of another name", tier(0, name="scheduled[priority=7]"), "do not match the recomputed values"
+    ),
+    Tampering("a tier of the other sense", tier(1, sense="max"), "do not match the recomputed values"),
+    Tampering(
+        "a tier is missing", lists(tiers=lambda plan: plan.tiers[1:]), "do not match the recomputed values"
+    ),
     Tampering("a bound that the plan beats", tier(0, bound=0), "has value 1 beyond its bound 0"),
-    Tampering("a step that says nothing", steps(*STEPS, Step()), "step 4 does not say one thing"),
+    Tampering("a step that says nothing", steps(*STEPS, Step()), "step 4 must specify exactly one action"),
     Tampering(
         "a nomination listed as a binding",
         lists(
             bindings=lambda plan: (*plan.bindings, Binding(pod="default/p", node="a")),
             nominations=lambda _: (),
         ),
-        "nominations are not those that the steps make",
+        "nominations do not match the steps",
     ),
     Tampering(
         "a binding listed twice",
         lists(bindings=lambda plan: plan.bindings * 2),
-        "bindings and nominations are",
+        "bindings and nominations do not match",
     ),
     Tampering(
         "a nomination without its victim",
         lists(nominations=lambda _: (Nomination(pod="default/p", node="a"),)),
-        "nominations are not those that the steps make",
+        "nominations do not match the steps",
     ),
     Tampering(
         "an eviction for somebody else",
         lists(evictions=lambda _: (Eviction(pod="default/v", node="a", preemptor="default/r"),)),
-        "evictions name another node or preemptor",
+        "node or preemptor does not match",
     ),
     Tampering(
         "an eviction on another node",
         lists(evictions=lambda _: (Eviction(pod="default/v", node="b", preemptor="default/p"),)),
-        "evictions name another node or preemptor",
+        "node or preemptor does not match",
     ),
     Tampering(
         "a budget broken on paper only",
@@ -140,7 +148,7 @@ TAMPERINGS = [
                 e.model_copy(update={"violates": ("default/none",)}) for e in plan.evictions
             )
         ),
-        "violates does not name the budgets",
+        "violates does not match the budgets",
     ),
     Tampering(
         "a fallback that nobody took",
@@ -149,9 +157,9 @@ TAMPERINGS = [
                 Fallback(pod="default/p", topology_key="zone", criteria=(), applied=True, skew=2, max_skew=1),
             )
         ),
-        "fallbacks are not those of the steps",
+        "fallbacks do not match the steps",
     ),
-    Tampering("a proof denied", tier(0, proven=False), "is called proven, or not, against"),
+    Tampering("a proof denied", tier(0, proven=False), "proven flag contradicts"),
     Tampering(
         "a status that does not follow", lists(status=lambda _: "FEASIBLE"), "status FEASIBLE does not follow"
     ),
@@ -204,7 +212,7 @@ def test_an_outcome_that_is_said_to_be_no_plan_may_waste_an_eviction():
     """Greedy's own log is held to its steps and lists alone: here the lists are not what the steps do."""
     outcome = steps(MARK, LEAVE, BIND_R)(solve(ROUND, OPTIONS))
     stats = outcome.stats.model_copy(update={"admissible": False})
-    with pytest.raises(ReplayFailure, match="bindings and nominations are not what the steps bind"):
+    with pytest.raises(ReplayFailure, match="bindings and nominations do not match the steps"):
         replay(build_cluster(ROUND), outcome.model_copy(update={"stats": stats}))
 
 

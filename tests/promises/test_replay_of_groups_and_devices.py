@@ -80,66 +80,62 @@ TAMPERINGS = [
     Tampering(
         "the claim of a running pod deallocated",
         steps(Step(deallocate="default/held"), *STEPS),
-        "step 0 deallocates default/held, which is reserved for others",
+        "step 0 deallocates default/held, which is reserved for other pods",
     ),
     Tampering(
         "a device of another node",
         allocations(allocation("x", "a", ("c", "g0")), Y),
-        "step 1 binds default/m to a with device gpu.example.com/c/g0, which the node does not reach",
+        "step 1 binds default/m to a with device gpu.example.com/c/g0, which the node cannot access",
     ),
     Tampering(
         "a device that another claim has",
         allocations(allocation("x", "a", ("a", "g1")), Y),
-        "step 1 binds default/m to a with device gpu.example.com/a/g1, which is not to be had",
+        "step 1 binds default/m to a with device gpu.example.com/a/g1, which is unavailable",
     ),
     Tampering(
         "more devices than the claim asks for",
         allocations(allocation("x", "a", ("a", "g0"), ("a", "g1")), Y),
         "step 1 binds default/m to a with 2 devices for r, not 1",
     ),
-    Tampering("no device", allocations(allocation("x", "a"), Y), "with request r served 0 times"),
+    Tampering("no device", allocations(allocation("x", "a"), Y), "with request r allocated 0 times"),
     Tampering(
         "for a request that is not there",
         allocations({**X, "devices": [{**X["devices"][0], "request": "s"}]}, Y),
-        "with request r served 0 times",
+        "with request r allocated 0 times",
     ),
     Tampering(
-        "in another way than asked for",
+        "in a mode that asked for",
         allocations(allocation("x", "a", ("a", "g0"), adminAccess=True), Y),
-        "with device gpu.example.com/a/g0 in another way than r asks for",
+        "with device gpu.example.com/a/g0 in a mode that r does not request",
     ),
     Tampering(
         "a share of a device that cannot be shared",
         allocations(allocation("x", "a", ("a", "g0"), shareID="s"), Y),
-        "with device gpu.example.com/a/g0 in another way than r asks for",
+        "with device gpu.example.com/a/g0 in a mode that r does not request",
     ),
     Tampering(
         "some of a capacity that is not there",
         allocations(allocation("x", "a", ("a", "g0"), consumedCapacity={"gpu.example.com/memory": "1"}), Y),
-        "with device gpu.example.com/a/g0 with other amounts than r takes",
+        "with device gpu.example.com/a/g0 with amounts that r does not request",
     ),
     Tampering(
         "said to be for another node",
         allocations(allocation("x", "b", ("a", "g0")), Y),
-        "with devices that are not those for node a",
+        "with devices that are not allocated for node a",
     ),
     Tampering(
         "a device that is not there",
         allocations(allocation("x", "a", ("a", "g7")), Y),
-        "allocations are not what the steps allocate",
+        "allocations do not match the steps",
     ),
-    Tampering("an allocation is not listed", allocations(Y), "allocations are not what the steps allocate"),
-    Tampering(
-        "an allocation is listed twice", allocations(X, X, Y), "allocations are not what the steps allocate"
-    ),
+    Tampering("an allocation is not listed", allocations(Y), "allocations do not match the steps"),
+    Tampering("an allocation is listed twice", allocations(X, X, Y), "allocations do not match the steps"),
     Tampering(
         "devices for a claim that nobody uses",
         allocations(X, Y, allocation("z", "c", ("c", "g0"))),
-        "claim default/z gets devices and nobody uses it",
+        "claim default/z is allocated but no pod uses it",
     ),
-    Tampering(
-        "half a gang", both(steps(BIND_M), allocations(X)), "gang default/g stands with 1 of 2 members"
-    ),
+    Tampering("half a gang", both(steps(BIND_M), allocations(X)), "gang default/g has only 1 of 2 members"),
     Tampering(
         "a gang in two racks",
         both(
@@ -148,21 +144,23 @@ TAMPERINGS = [
         ),
         "pod group default/g is in more than one domain of rack: r1, r2",
     ),
-    Tampering("a placement is not listed", lists(placements=lambda _: ()), "placements are not the domains"),
+    Tampering(
+        "a placement is not listed", lists(placements=lambda _: ()), "placements do not match the domains"
+    ),
     Tampering(
         "a placement is listed twice",
         lists(placements=lambda plan: plan.placements * 2),
-        "placements are not the domains",
+        "placements do not match the domains",
     ),
     Tampering(
         "another domain",
         lists(placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r2", scheduled=2),)),
-        "placements are not the domains",
+        "placements do not match the domains",
     ),
     Tampering(
         "another number of members",
         lists(placements=lambda _: (Placement(pod_group="default/g", key="rack", domain="r1", scheduled=3),)),
-        "placements are not the domains",
+        "placements do not match the domains",
     ),
 ]
 
@@ -204,7 +202,7 @@ def test_none_of_a_gang_binds_before_the_last_pod_that_leaves_for_it():
     leaving = {name: (Step(mark=f"default/{name}"), Step(leave=f"default/{name}")) for name in ("v", "w")}
     on = {b.node: Step(bind=b.pod, node=b.node) for b in plan.nominations}
     late = steps(*leaving["v"], on["a"], *leaving["w"], on["b"])(plan)
-    with pytest.raises(ReplayFailure, match="default/w leaves and no preemptor comes to its node"):
+    with pytest.raises(ReplayFailure, match="default/w is evicted but no preemptor is placed on its node"):
         replay(build_cluster(snapshot), late)
 
 

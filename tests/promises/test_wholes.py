@@ -212,13 +212,13 @@ ROWS = [
         1,
     ),
     Row(
-        "a group of groups leaves with all below it",
+        "a composite pod group leaves with all below it",
         cluster(A, B, TREE, IN_TREE, URGENT, release="1.37"),
         {"ma", "mb"},
         1,
     ),
     Row(
-        "one pod leaves rather than a group of groups",
+        "one pod leaves rather than a composite pod group",
         cluster(A, B, C, TREE, IN_TREE, pod("v").req(cpu="2").priority(0).on("c"), URGENT, release="1.37"),
         {"v"},
         1,
@@ -288,7 +288,7 @@ def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
     [
         pytest.param(
             [*LEAVES["ma"], Step(bind="default/u", node="a")],
-            "the plan is not admissible: pod group default/g is evicted whole or not at all: "
+            "the plan is not admissible: pod group default/g must be evicted as a whole: "
             "default/ma leaves and default/mb stays",
             id="a part of a group leaves",
         ),
@@ -304,7 +304,7 @@ def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
         ),
         pytest.param(
             [*LEAVES["ma"], *LEAVES["mb"], Step(bind="default/u", node="c")],
-            "the plan is not admissible: default/ma leaves and no preemptor comes to its node",
+            "the plan is not admissible: default/ma is evicted but no preemptor is placed on its node",
             id="a group leaves for nobody",
         ),
         pytest.param(

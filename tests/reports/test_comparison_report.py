@@ -102,13 +102,13 @@ def test_the_whole_report():
         (tier("evicted[priority=7,victim=0]", 2, 3, "min"),
          "Greedy evicts 3 pods of priority 0; 2 are enough."),
         (tier("scheduled[priority=7]", 5, 4), "Greedy strands 1 pod of priority 7 that can run."),
-        (tier("fallback", 0, 2, "min"), "Greedy breaks constraints that fell back by a skew of 2 against 0."),
+        (tier("fallback", 0, 2, "min"), "Greedy violates fallback constraints by a skew of 2 against 0."),
         (tier("firstAvailable", 1, 4, "min"),
          "Greedy's device choices are further from first choice: 4 against 1."),
         (tier("desiredCount", 0, 1, "min"),
-         "Greedy leaves less room for pods that groups still expect: 1 against 0."),
+         "Greedy leaves less capacity for the groups' desiredCount: 1 against 0."),
         (tier("pack", 3, 5, "min"),
-         "Both place the same pods; the preference 'pack' tells them apart: 5 against 3."),
+         "Both place the same pods, but differ in the preference 'pack': 5 against 3."),
     ],
 )  # fmt: skip
 def test_the_sentence_names_what_greedy_costs(first, sentence):
@@ -122,7 +122,7 @@ def test_equal_and_proven_means_that_greedy_is_optimal():
 
 def test_equal_and_not_proven_claims_nothing():
     result = comparison([tier("scheduled[priority=0]", 3, 3, proven=False)], optimal={"status": "FEASIBLE"})
-    assert why_it_matters(result) == "Equal in every tier so far; what is not proven may still be improved."
+    assert why_it_matters(result) == "Equal in every tier so far; unproven tiers may still improve."
     assert "5 (open)" in report(result)
 
 

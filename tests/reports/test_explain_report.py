@@ -37,9 +37,9 @@ Rejected nodes, nearest miss first
   nodes            why not                                             preemption
   ─────────────────────────────────────────────────────────────────────────────────────────────────────────────────────
   b                NodeResourcesFit: Insufficient cpu                  no: No preemption victims found for incoming pod
-                     2 cpu wanted, 1 of 4 free: 1 short
+                     2 cpu requested, 1 of 4 free: 1 short
   a1, a2, a3, a4   NodeResourcesFit: Insufficient cpu                  no: Preemption is not helpful for scheduling
-                     2 cpu wanted, 1 of 1 free: 1 short
+                     2 cpu requested, 1 of 1 free: 1 short
   c                NodeUnschedulable: node(s) were unschedulable       no: Preemption is not helpful for scheduling
                      the node is cordoned
                    TaintToleration: node(s) had untolerated taint(s)
@@ -54,9 +54,9 @@ Rejected nodes, nearest miss first
   nodes   why not                                preemption
   ─────────────────────────────────────────────────────────────────────────────────────────────────
   m       NodeResourcesFit: Insufficient cpu     default/c, default/d would go <- chosen
-            2 cpu wanted, 0 of 2 free: 2 short
+            2 cpu requested, 0 of 2 free: 2 short
   n       NodeResourcesFit: Insufficient cpu     default/a, default/b would go (1 budget violation)
-            2 cpu wanted, 0 of 2 free: 2 short
+            2 cpu requested, 0 of 2 free: 2 short
 """
 
 FITS = """\
@@ -95,7 +95,7 @@ Rejected nodes, nearest miss first
   nodes   why not                                       preemption
   ──────────────────────────────────────────────────────────────────────────
   n       NodeResourcesFit: Insufficient cpu            no: Insufficient cpu
-            2 cpu wanted, -1 of 2 free: 3 short
+            2 cpu requested, -1 of 2 free: 3 short
             (counting default/first, nominated there)
 """
 
@@ -112,13 +112,13 @@ Feasible nodes, best first
 """
 
 GATED = """\
-test: default/p waits for its gates (priority 10)
+test: default/p is blocked by scheduling gates (priority 10)
 waiting for scheduling gates: [example.com/wait]
 """
 
 UNTRIED = """\
-test: default/p is not tried (priority 10)
-no profile of the configuration is called 'x', the pod's schedulerName
+test: default/p is not attempted (priority 10)
+no scheduler profile matches the pod's schedulerName 'x'
 """
 
 NO_NODES = """\
@@ -181,7 +181,7 @@ def test_a_single_node_has_no_scores_and_alone_is_before_all_others():
 
 MANY = """\
   n49                               NodeResourcesFit: Insufficient cpu      no: Preemption is not helpful for scheduling
-                                      2 cpu wanted, 50m of 50m free:
+                                      2 cpu requested, 50m of 50m free:
                                     1950m short
   49 nodes: such as n48, n47, n46   NodeResourcesFit: Insufficient cpu
   30 nodes: such as c00, c01, c02   NodeUnschedulable: node(s) were

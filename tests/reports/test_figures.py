@@ -73,7 +73,7 @@ def test_gaps_are_distances_from_the_bound():
 
 def test_a_study_without_a_difference_says_so():
     [axes] = gaps(Study(instances=STUDY.instances[1:])).axes
-    assert axes.get_title() == "The schedulers differ in no instance"
+    assert axes.get_title() == "The schedulers agree on every instance"
 
 
 def test_a_timeline_has_a_panel_for_each_number_that_is_ever_more_than_0():
@@ -93,9 +93,9 @@ def test_one_input_makes_one_file_to_the_byte(ending, tmp_path):
 @pytest.mark.parametrize(
     "name, figure, told",
     [
-        pytest.param("f.gif", None, "the name of a figure ends with .svg, .png or .pdf", id="another format"),
+        pytest.param("f.gif", None, "the file name must end in .svg, .png or .pdf", id="another format"),
         pytest.param("f.svg", "utilisation", "needs a plan and its --instance", id="no instance"),
-        pytest.param("f.svg", "progress", "whose search had something to find", id="no search"),
+        pytest.param("f.svg", "progress", "with recorded search progress", id="no search"),
         pytest.param("f.svg", "timeline", "needs a simulation and its --log", id="no simulation"),
         pytest.param("no/folder/f.svg", "tiers", "cannot be written", id="no folder"),
     ],

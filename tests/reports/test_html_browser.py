@@ -313,7 +313,7 @@ CONTRAST = """() => {
 def test_why_a_pod_waits_stands_beside_the_reason_and_is_found(browser, tmp_path):
     snapshot = load_snapshot(catalogue.path("why-four-wait"))
     plan = solve_greedy(snapshot)
-    whys = {"shop/render": f"shop/render cannot run by any plan: {HOSTILE}"}
+    whys = {"shop/render": f"shop/render cannot run in any plan: {HOSTILE}"}
     path = tmp_path / "why.html"
     path.write_text(round_page(Rounds({"greedy": plan}), whys=whys), encoding="utf-8")
     with opened(browser, path, '#q=reason:"any plan"') as page:
@@ -439,7 +439,7 @@ def test_a_simulation_has_its_charts(browser, tmp_path):
     with opened(browser, file, viewport=PHONE) as page:
         assert page.locator("[role=img] svg").count() == 5
         spoken = page.locator("#charts [role=img]").first.get_attribute("aria-label")
-        assert spoken == "pods waiting over time: greedy 2 at most, 0 at the end"
+        assert spoken == "pods pending over time: greedy 2 at most, 0 at the end"
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 

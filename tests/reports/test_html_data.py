@@ -69,35 +69,35 @@ def uneven():
     "text, told",
     [
         pytest.param("[1]", "f: is not a document that solve, compare, drain", id="a list"),
-        pytest.param('{"answer": "placed"}', "f: is an answer of explain --why: it goes with", id="a why"),
+        pytest.param('{"answer": "placed"}', "f: is output of explain --why; pass it with", id="a why"),
         pytest.param('{"nodes": []}', "f: is not a document that solve, compare, drain", id="another"),
         pytest.param(
             '{"steps": []}',
-            "f: instance: no document of `kubestow solve -o json`",
+            "f: instance: not valid output of `kubestow solve -o json`",
             id="a plan that lacks a field",
         ),
         pytest.param(
             '{"instances": 3}',
-            "f: instances: no document of `kubestow study -o json`",
+            "f: instances: not valid output of `kubestow study -o json`",
             id="a study without instances",
         ),
         pytest.param(
             '{"runs": {}, "scenario": "s", "seconds": 1, "seed": 0}',
-            "f: runs: no document of `kubestow simulate -o json`",
+            "f: runs: not valid output of `kubestow simulate -o json`",
             id="no run",
         ),
         pytest.param(
             with_claim({"claim": "c", "node": "n"}),
-            "f: allocations.0.devices: no document",
+            "f: allocations.0.devices: not valid output",
             id="a claim without its devices",
         ),
         pytest.param(
-            with_claim({"devices": []}), "f: allocations.0.claim: no document", id="devices of no claim"
+            with_claim({"devices": []}), "f: allocations.0.claim: not valid output", id="devices of no claim"
         ),
         pytest.param(
-            one_release(), "f: against: is the release before the upgrade as well", id="one release"
+            one_release(), "f: against: must differ from the release before the upgrade", id="one release"
         ),
-        pytest.param(uneven(), "f: greedy.tiers: are other tiers", id="plans of different rounds"),
+        pytest.param(uneven(), "f: greedy.tiers: do not match the tiers", id="plans of different rounds"),
     ],
 )
 def test_what_is_no_document_is_told_in_a_line(text, told):

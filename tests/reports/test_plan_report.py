@@ -110,12 +110,12 @@ def test_greedy_claims_nothing():
 
 def test_an_inadmissible_outcome_is_explained():
     text = report(scheduler="greedy", stats=PLAN["stats"] | {"admissible": False})
-    assert "not admissible: an eviction was wasted" in text
+    assert "not admissible: it wastes an eviction" in text
 
 
 def test_a_wasted_eviction_makes_room_for_nobody():
     eviction = {"pod": "shop/v", "node": "n2", "preemptor": None, "violates": []}
-    assert "nobody (wasted)" in report(evictions=[eviction])
+    assert "none (wasted)" in report(evictions=[eviction])
 
 
 def test_a_fallback_on_a_node_without_the_key_has_no_skew():

@@ -49,8 +49,8 @@ def test_what_is_not_known_yet_is_left_out():
         pytest.param(Step("validating: objects", 512), "validating: 512 objects", id="of a number unknown"),
         pytest.param(Step("finding classes: pods"), "finding classes", id="nothing is counted"),
         pytest.param(
-            Step("asking the cluster what it serves"),
-            "asking the cluster what it serves",
+            Step("discovering API resources"),
+            "discovering API resources",
             id="nothing can be counted",
         ),
         pytest.param(

@@ -58,7 +58,7 @@ def test_the_most_frequent_kind_comes_first_and_the_rarest_are_left_out():
     assert [line.split()[0] for line in alone] == [f"p{k}" for k in range(10)]
     assert len(grouped) == 30
     assert words(grouped[:2]) == ["3 pods: x, y, z three times", "2 pods: p10, p70 reason 10"]
-    assert text[-1] == "  93 pods grouped by kind, 31 kinds of them left out (--all shows every row)"
+    assert text[-1] == "  93 pods grouped by kind, 31 kinds omitted (--all shows every row)"
 
 
 def test_names_of_a_row_count_and_not_rows():

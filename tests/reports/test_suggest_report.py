@@ -57,17 +57,17 @@ def test_pods_that_are_alike_are_counted():
         pytest.param({}, "1: goes to n\n", id="all is proven"),
         pytest.param(
             {"cheapest": False},
-            "1: goes to n; there may be something cheaper: time ran out\n",
+            "1: goes to n; a cheaper change may exist: time ran out\n",
             id="something cheaper was not decided",
         ),
         pytest.param(
             {"proven": False},
-            "1: goes to n; that the plan is a best one is not proven\n",
+            "1: goes to n; the plan is not proven optimal\n",
             id="the plan is not proven",
         ),
         pytest.param(
             {"evicted": ("shop/a",), "left_out": ("shop/b",)},
-            "1: goes to n; shop/a would be evicted; shop/b would be left out\n",
+            "1: goes to n; shop/a would be evicted; shop/b would be left unscheduled\n",
             id="others pay",
         ),
     ],
@@ -80,10 +80,12 @@ def test_what_is_said_of_a_suggestion(changes, words):
     "fields, words",
     [
         pytest.param(
-            {"answer": "open"}, "waits; time ran out before a change was found that helps", id="time ran out"
+            {"answer": "open"},
+            "stays pending; time ran out before a helpful change was found",
+            id="time ran out",
         ),
         pytest.param({"answer": "nothing"}, "It is proven that no set of steps helps.", id="nothing helps"),
-        pytest.param({"answer": "placed"}, "runs in a best round as it is", id="it is placed"),
+        pytest.param({"answer": "placed"}, "runs in an optimal plan without any change", id="it is placed"),
     ],
 )
 def test_what_is_said_without_a_suggestion(fields, words):
@@ -92,7 +94,7 @@ def test_what_is_said_without_a_suggestion(fields, words):
 
 def test_the_claim_is_as_strong_as_the_proof():
     assert "The first is the cheapest that helps and leaves no other pod worse off." in told((FOUND,))
-    assert "A cheaper one than the first may exist. The menu has 3 steps." in told(
+    assert "A cheaper one than the first may exist. The search considered 3 steps." in told(
         (FOUND.model_copy(update={"cheapest": False}),)
     )
     assert "there is no further alternative" in told((FOUND,), complete=True)

@@ -80,14 +80,14 @@ def test_runs_are_told_apart_by_their_scheduler():
 @pytest.mark.parametrize(
     "content, told",
     [
-        pytest.param(b"{}", "log: line 1: no event", id="no event"),
-        pytest.param(b"no json", "log: line 1: no event", id="no JSON"),
+        pytest.param(b"{}", "log: line 1: not an event", id="no event"),
+        pytest.param(b"no json", "log: line 1: not an event", id="no JSON"),
         pytest.param(
-            log(event(0.0, "A", scheduler="best")), "scheduler: names no run", id="another scheduler"
+            log(event(0.0, "A", scheduler="best")), "scheduler: matches no run", id="another scheduler"
         ),
         pytest.param(
             log(event(0.0, "PodCreated", pod="a")),
-            "log: is the log of other runs: 1 pods created, and 0 in the document (greedy)",
+            "log: is the log of a different run: 1 pods created, but 0 in the document (greedy)",
             id="the log of another run",
         ),
     ],

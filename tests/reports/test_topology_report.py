@@ -66,7 +66,7 @@ Pod groups
   A   default/g   2 of 2          3          3   r1
   B   default/h   0 of 1          0          9
 
-  A member placed now, a member that ran before, ● other pod placed now, × evicted pod, · free device
+  A newly placed member, a running member, ● other newly placed pod, × evicted pod, · free device
 
 Unscheduled pods
   pods        blocked by       kube-scheduler's message
@@ -90,7 +90,7 @@ topology.kubernetes.io/zone
   ╰─────────────────╯ │ b-2  0/4 cpu    │
                       ╰─────────────────╯
 
-  ● pod placed now, ○ pod that ran before
+  ● newly placed pod, ○ running pod
 """
     )
 
@@ -169,7 +169,7 @@ def test_a_large_cluster_is_a_row_for_each_domain():
     cards.append(claim("x", has=[("r", "n-0-0", "g0")], at="n-0-0", users=["p"]))
     text = drawn(racks, cards, group("g", "rack", gang=3), MEMBER.times(3))
     head, first, second = text.splitlines()[1], *text.splitlines()[3:5]
-    assert head.split() == ["domain", "nodes", "requested", "devices", "taken", "pods"]
+    assert head.split() == ["domain", "nodes", "requested", "devices", "allocated", "pods"]
     assert first.split() == ["r0", "2", "6/8", "cpu", "1/2", "3", "A", "1", "○"]
     assert second.split() == ["r1", "2", "0/8", "cpu"]
 
@@ -221,7 +221,7 @@ def test_every_bundled_instance_can_be_drawn(name):
         (["--topology-key", "rack"], "--topology-key requires --show topology"),
         (
             ["--show", "topology", "--topology-key", "row"],
-            "no node has the label row; there are: kubernetes.io/hostname, rack",
+            "no node has the label row; available: kubernetes.io/hostname, rack",
         ),
     ],
 )

@@ -66,7 +66,7 @@ def test_a_group_has_a_row_and_the_groups_of_its_tree_follow_it():
         == """\
 dump.yaml: 0 cycles
 
-Cycles of groups
+Pod group cycles
   group          pods   result                placement    because
   ──────────────────────────────────────────────────────────────────────────────────
   shop/gang         2   scheduled             rack-1

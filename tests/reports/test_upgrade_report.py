@@ -24,7 +24,7 @@ test
   kube-scheduler 1.34: 0 of 0 pods scheduled, 0 evictions, 0 budget violations
   kube-scheduler 1.36: 0 of 0 pods scheduled, 0 evictions, 0 budget violations
 
-The upgrade changes nothing here: every pod is treated alike.
+The upgrade changes nothing here: every pod has the same outcome.
 """
 EVICTED = """\
 test

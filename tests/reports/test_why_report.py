@@ -52,8 +52,8 @@ MEMBER = pod("m").req(cpu="2").member("g")
             [node("n", cpu="1"), P, P.named("q")],
             "p",
             [
-                "test: default/p cannot run by any plan (priority 10)",
-                "2 cpu wanted, 1 can ever be free on n.",
+                "test: default/p cannot run in any plan (priority 10)",
+                "2 cpu requested, at most 1 can be freed on n.",
             ],
             id="a request",
         ),
@@ -61,8 +61,8 @@ MEMBER = pod("m").req(cpu="2").member("g")
             [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P.never()],
             "p",
             [
-                "test: default/p cannot run by any plan (priority 10)",
-                "2 cpu wanted, 0 can ever be free on n; "
+                "test: default/p cannot run in any plan (priority 10)",
+                "2 cpu requested, at most 0 can be freed on n; "
                 "Pod default/p: preemptionPolicy Never: it may evict no pod.",
             ],
             id="a policy that decides who stays",
@@ -71,8 +71,8 @@ MEMBER = pod("m").req(cpu="2").member("g")
             [node("n", cpu="2"), P.priority(50), P.named("q").priority(5)],
             "q",
             [
-                "test: default/q can run, but others pay for it (priority 5)",
-                "default/p would be left out.",
+                "test: default/q can run, but at a cost to other pods (priority 5)",
+                "default/p would be left unscheduled.",
                 "scheduled[priority=50]: 1 at best, 0 with it.",
             ],
             id="a more important pod that would pay",
@@ -88,7 +88,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
             ],
             "g",
             [
-                "test: group default/g cannot start by any plan (priority 0)",
+                "test: group default/g cannot start in any plan (priority 0)",
                 "The group runs in rack=r1, which has no capacity (cpu) for one more.",
             ],
             id="a group that runs in a full rack",
@@ -97,7 +97,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
             [node("n"), P.gated("example.com/quota")],
             "p",
             [
-                "test: default/p cannot run by any plan (priority 10)",
+                "test: default/p cannot run in any plan (priority 10)",
                 "Scheduling gate example.com/quota.",
             ],
             id="a gate",

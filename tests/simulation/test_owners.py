@@ -83,7 +83,7 @@ def test_which_pods_stay(tmp_path, objects, expected):
 
 def test_a_workload_that_is_not_in_the_input_is_told_of_once(tmp_path):
     done = run(tmp_path, owned("a", OF_SET % "u-1") + owned("b", OF_SET % "u-1"))
-    text = "StatefulSet default/web is not in the input: its pods stay, none takes their place"
+    text = "StatefulSet default/web is not in the input: its pods stay, but are not replaced"
     assert done.record.notes == [text]
     assert [e["what"] for e in done.of("Note")] == [text]
 

@@ -156,7 +156,7 @@ def test_runs_that_are_no_longer_part_of_a_study_are_not_counted(tmp_path):
         assert len(folder.of_plan()) == 1
     report = report_of(tmp_path / "out")
     assert (report.planned, report.done, report.beside) == (1, 1, 2)
-    assert "2 more in the folder are not part of the study" in conclusion(report)
+    assert "2 more in the folder are no longer part of the study" in conclusion(report)
 
 
 @pytest.mark.parametrize("retry, now", [(False, 0), (True, 1)], ids=["as they are", "once more"])
@@ -213,24 +213,24 @@ def test_two_processes_do_not_write_one_folder(tmp_path):
         return answer.get()
 
     with locked(tmp_path):
-        assert asked() == f"{tmp_path}: another process writes this study now"
+        assert asked() == f"{tmp_path}: another process is writing this study"
     assert asked() == "held"
 
 
 def test_a_folder_of_something_else_is_left_alone(tmp_path):
     (tmp_path / "out").mkdir()
     (tmp_path / "out/thesis.tex").write_text("")
-    with pytest.raises(KubestowError, match=r"holds thesis\.tex and no study"), opened(tmp_path):
+    with pytest.raises(KubestowError, match=r"contains thesis\.tex but no study"), opened(tmp_path):
         pass
 
 
 @pytest.mark.parametrize(
     "more, words",
     [
-        pytest.param({"form": "parquet"}, "was begun with --rows csv", id="another format"),
+        pytest.param({"form": "parquet"}, "was started with --rows csv", id="another format"),
         pytest.param(
             {"versions": {**VERSIONS, "ortools": "3"}},
-            "was begun with ortools 2, this is 3",
+            "was started with ortools 2, this is 3",
             id="another solver",
         ),
     ],

@@ -188,7 +188,7 @@ def test_a_trace_is_another_instance_when_one_of_its_files_has_changed(place, fi
     (place / file).write_bytes(one_more_field if file.endswith("sktrace") else content + b"\n")
     after = ids(place, TRACED)
     assert [old == new for old, new in zip(before, after, strict=True)] == [other == 0, other == 1]
-    assert "has changed since the study was begun" in solved(runs[1 - other])[0].error
+    assert "has changed since the study started" in solved(runs[1 - other])[0].error
 
 
 def ids(place, text="{instances: [rounds/a.yaml], variants: [{name: v, changes: [cordon.yaml]}]}"):
@@ -231,18 +231,18 @@ WRONG = [
     (
         "a field too many",
         "{instances: [rounds], seed: 3}",
-        "study.yaml: seed: unknown field; known are kind, name, instances, schedulers, variants, seeds, "
+        "study.yaml: seed: unknown field; choose from kind, name, instances, schedulers, variants, seeds, "
         "timeLimit, workLimit, threads",
     ),
     (
         "a field too many of a source",
         "{instances: [{path: rounds, famly: x}]}",
-        "instances[0].famly: unknown field; known are path, generate, openb, trace, seeds, with, ",
+        "instances[0].famly: unknown field; choose from path, generate, openb, trace, seeds, with, ",
     ),
     (
         "a field too many of a table",
         "{instances: [{openb: {nodes: a, pods: b, qos: c}}]}",
-        "instances[0].openb.qos: unknown field; known are nodes, pods",
+        "instances[0].openb.qos: unknown field; choose from nodes, pods",
     ),
     (
         "a list for a knob",
@@ -265,7 +265,11 @@ WRONG = [
     ("a text for a number", "{instances: [rounds], threads: a}", "threads: must be an integer, not 'a'"),
     ("no seeds", "{instances: [rounds], seeds: 0}", "study.yaml: seeds: must not be empty"),
     ("a text for seeds", "{instances: [rounds], seeds: x}", "study.yaml: seeds: must be a list, not 'x'"),
-    ("a number for a name", "{instances: [rounds], name: 3}", "study.yaml: name: must be text (in quotes)"),
+    (
+        "a number for a name",
+        "{instances: [rounds], name: 3}",
+        "study.yaml: name: must be a string (in quotes)",
+    ),
     (
         "a configuration that is not there",
         "{instances: [rounds], variants: [{name: a, configuration: no.yaml}]}",
@@ -284,7 +288,7 @@ WRONG = [
         "{instances: [{path: a, generate: b}]}",
         "instances[0]: must specify one of path, generate, openb, trace; found path and generate",
     ),
-    ("an unknown generator", "{instances: [{generate: x}]}", "there is no family 'x'; there are packing, "),
+    ("an unknown generator", "{instances: [{generate: x}]}", "there is no family 'x'; choose from packing, "),
     (
         "an argument too many",
         "{instances: [{generate: contested, with: {nodes: 1, podz: 1}}]}",
@@ -303,7 +307,7 @@ WRONG = [
     (
         "seeds of a path",
         "{instances: [{path: rounds, seeds: 2}]}",
-        "instances[0]: seeds goes with generate and openb only",
+        "instances[0]: seeds applies only to generate and openb",
     ),
     (
         "a negative seed",
@@ -336,7 +340,7 @@ WRONG = [
     (
         "a number for a time",
         f"{{instances: [{{{TRACE}, at: 30}}]}}",
-        "instances[0].at[0]: must be a time such as 90s, not 30",
+        "instances[0].at[0]: must be a duration such as 90s, not 30",
     ),
     (
         "a trace that is none",
@@ -358,7 +362,7 @@ WRONG = [
         f"{{instances: [{{{TRACE}, at: soon}}]}}",
         "instances[0].at[0]: 'soon' is not a duration (such as 10s, 5m or 1h30m)",
     ),
-    ("a time before the trace", f"{{instances: [{{{TRACE}, at: -1s}}]}}", "must be a time from 0s on"),
+    ("a time before the trace", f"{{instances: [{{{TRACE}, at: -1s}}]}}", "must be a non-negative duration"),
     ("no step", f"{{instances: [{{{TRACE}, every: 0s}}]}}", "every: must be longer than 0s"),
     ("a tiny step", f"{{instances: [{{{TRACE}, every: 1ms}}]}}", "every: 1ms gives 60001 rounds of 60s"),
     (
@@ -366,16 +370,16 @@ WRONG = [
         "{instances: [{trace: shop.sktrace, cluster: {nodes: [{count: 2}]}}]}",
         "study.yaml: instances[0].cluster.nodes[0].allocatable: required",
     ),
-    ("times of a path", "{instances: [{path: rounds, at: 0s}]}", "at goes with trace only"),
+    ("times of a path", "{instances: [{path: rounds, at: 0s}]}", "at applies only to trace"),
     (
         "seeds of a trace",
         f"{{instances: [{{{TRACE}, seeds: 2}}]}}",
-        "seeds goes with generate and openb only",
+        "seeds applies only to generate and openb",
     ),
     (
         "an option that openb does not have",
         f"{{instances: [{{{OPENB}, with: {{gpu: 1}}}}]}}",
-        "instances[0]: unknown option 'gpu'; known are nodes, pods, shuffle, gpus, qos",
+        "instances[0]: unknown option 'gpu'; choose from nodes, pods, shuffle, gpus, qos",
     ),
     (
         "openb shuffled twice",
@@ -388,11 +392,11 @@ WRONG = [
         "study.yaml: instances[0].openb.pods: no.csv: no such file",
     ),
     ("one seed twice", "{instances: [rounds], seeds: [1, 1]}", "seeds must differ"),
-    ("one name twice", "{instances: [rounds], variants: [{name: a}, {name: a}]}", "names of variants must"),
+    ("one name twice", "{instances: [rounds], variants: [{name: a}, {name: a}]}", "variant names must"),
     (
         "an unknown release",
         "{instances: [rounds], variants: [{name: a, kubeVersion: '1.2'}]}",
-        "study.yaml: variants[0].kubeVersion: '1.2' is not a release",
+        "study.yaml: variants[0].kubeVersion: '1.2' is not a supported release",
     ),
     (
         "an unknown gate",
@@ -477,7 +481,7 @@ def test_an_instance_that_changes_after_the_plan_is_not_solved(place):
     [run] = planned(place, "{instances: [rounds/a.yaml], schedulers: [greedy]}")
     (place / "rounds/a.yaml").write_text(NODE)
     [row] = solved(run)
-    assert row.error == "rounds/a.yaml: has changed since the study was begun; begin it again"
+    assert row.error == "rounds/a.yaml: has changed since the study started; start it again"
 
 
 def test_a_round_without_pods_is_a_run_all_the_same(place):

@@ -123,9 +123,7 @@ def _compile_text(error: Exception) -> str:
     first = str(error).split("\n", 1)[0]
     deep = _TOO_DEEP.search(first)
     if deep is not None:
-        return (
-            f"nested more deeply than the {deep[1]} levels that the CEL runtime takes (docs/reference/dra.md)"
-        )
+        return f"nested deeper than the CEL runtime's limit of {deep[1]} levels (docs/reference/dra.md)"
     return _CODE.sub("", _CODE.sub("", _PLACE.sub(r"column \1:", first)))
 
 

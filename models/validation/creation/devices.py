@@ -84,7 +84,7 @@ def _device_reach_faults(device: Device, each: bool, path: str) -> Faults:
     if each and given != 1:
         yield Fault(path, "must have exactly one of nodeName, nodeSelector and allNodes")
     elif given and not each:
-        yield Fault(path, "can name its nodes only with perDeviceNodeSelection")
+        yield Fault(path, "can select nodes only with perDeviceNodeSelection")
     yield from _reach_faults(device, path)
 
 
@@ -149,7 +149,10 @@ def _condition_faults(device: Device, path: str) -> Faults:
             )
     if bool(device.binding_conditions) != bool(device.binding_failure_conditions):
         missing = "bindingFailureConditions" if device.binding_conditions else "bindingConditions"
-        yield Fault(f"{path}.{missing}", "required: the two kinds of conditions come together")
+        yield Fault(
+            f"{path}.{missing}",
+            "required: bindingConditions and bindingFailureConditions must be set together",
+        )
 
 
 def _policy_faults(policy: CapacityRequestPolicy, most: Fraction, path: str) -> Faults:
@@ -167,14 +170,14 @@ def _value_faults(values: Sequence[Fraction], default: Fraction, most: Fraction,
     yield from at_most_items(len(values), _MOST_VALUES, path)
     for index, value in enumerate(values):
         if index and value <= values[index - 1]:
-            yield Fault(f"{path}[{index}]", "must be greater than the value before")
+            yield Fault(f"{path}[{index}]", "must be greater than the previous value")
         if value > most:
             yield Fault(
                 f"{path}[{index}]",
                 f"must be at most the capacity, {format_quantity(most)}, not {format_quantity(value)}",
             )
     if default not in values:
-        yield Fault(path, f"must have the default, {format_quantity(default)}")
+        yield Fault(path, f"must include the default, {format_quantity(default)}")
 
 
 def _range_faults(
@@ -188,7 +191,7 @@ def _range_faults(
     if allowed.max is not None and allowed.min > allowed.max:
         yield Fault(f"{path}.max", f"must be at least min, {format_quantity(allowed.min)}")
     if default < allowed.min or (allowed.max is not None and default > allowed.max):
-        yield Fault(f"{path}.default", f"{format_quantity(default)} is out of the range")
+        yield Fault(f"{path}.default", f"{format_quantity(default)} is outside validRange")
     if not allowed.step:
         return
     for name, value in (("default", default), ("max", allowed.max)):
@@ -196,7 +199,7 @@ def _range_faults(
         if value is None or not (value - allowed.min) % allowed.step:
             continue
         if (unit_ceil(value) - unit_ceil(allowed.min)) % unit_ceil(allowed.step):
-            yield Fault(f"{path}.step", f"must lead from min to {name} in whole steps")
+            yield Fault(f"{path}.step", f"must evenly divide the distance from min to {name}")
 
 
 def new_taint_rule_faults(rule: DeviceTaintRule) -> Faults:

@@ -81,8 +81,8 @@ def qualified_name(text: str) -> str:
     if len(name) <= _MOST and _NAME_PART.fullmatch(name) and not (slash and subdomain(prefix)):
         return ""
     return (
-        f"must be a name of at most {_MOST} letters, digits, '-', '_' and '.', with a letter or digit at "
-        f"either end, perhaps after a DNS subdomain and a slash{_not(text)}"
+        f"must be a name of at most {_MOST} letters, digits, '-', '_' and '.', with a letter or digit "
+        f"at either end, optionally after a DNS subdomain and a slash{_not(text)}"
     )
 
 
@@ -109,8 +109,8 @@ def attribute_name(text: str) -> str:
     if len(name) <= _MOST_IDENTIFIER and _IDENTIFIER.fullmatch(name) and not (slash and driver_name(domain)):
         return ""
     return (
-        f"must be at most {_MOST_IDENTIFIER} letters, digits and '_' with no digit in front, perhaps after a "
-        f"domain and a slash{_not(text)}"
+        f"must be at most {_MOST_IDENTIFIER} letters, digits and '_' with no leading digit, "
+        f"optionally after a domain and a slash{_not(text)}"
     )
 
 

@@ -22,8 +22,10 @@ def new_node_faults(node: Node) -> Faults:
     for index, name in enumerate(features):
         where = f"status.declaredFeatures[{index}]"
         if len(name) > _MOST_FEATURE or not _FEATURE.fullmatch(name):
-            yield Fault(where, f"must be a feature's name, as FeatureName or FeatureName/Part, not {name!r}")
+            yield Fault(
+                where, f"must be a feature name, such as FeatureName or FeatureName/Part, not {name!r}"
+            )
         elif name in features[:index]:
             yield Fault(where, f"duplicate {name!r}")
         elif index and name < features[index - 1]:
-            yield Fault(where, "must come in alphabetical order")
+            yield Fault(where, "must be sorted alphabetically")

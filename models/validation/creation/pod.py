@@ -90,7 +90,7 @@ def _other_port_faults(containers: Sequence[Container], path: str) -> Faults:
             if port.host_port not in (0, port.container_port):
                 yield Fault(
                     f"{path}[{index}].ports[{number}].hostPort",
-                    f"must equal the containerPort, {port.container_port}, in the node's network",
+                    f"must equal the containerPort, {port.container_port}, with hostNetwork",
                 )
 
 
@@ -104,7 +104,7 @@ def _taken_twice(containers: Iterable[tuple[int, Container]], spec: PodSpec, pat
             where = f"{path}[{index}].ports[{number}].hostPort"
             key = (on_node, port.host_ip or None, port.protocol)
             if key in taken:
-                yield Fault(where, f"duplicate {on_node}: the pod takes this port of the node already")
+                yield Fault(where, f"duplicate {on_node}: the pod already uses this host port")
             taken.add(key)
 
 

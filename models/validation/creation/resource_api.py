@@ -70,5 +70,5 @@ def new_device_class_faults(item: DeviceClass) -> Faults:
     if name is not None and (not extended_resource(name) or resource_name(name)):
         yield Fault(
             "spec.extendedResourceName",
-            f"must be <domain>/<name> outside kubernetes.io, as nvidia.com/gpu, not {name!r}",
+            f"must be <domain>/<name> outside kubernetes.io, such as nvidia.com/gpu, not {name!r}",
         )

@@ -44,10 +44,10 @@ def new_amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
         elif name.startswith(_HUGE_PAGES):
             page = _page(name)
             if not page:
-                yield Fault(below(path, name), "has no size of a page in its name, such as hugepages-2Mi")
+                yield Fault(below(path, name), "must include a page size, such as hugepages-2Mi")
             elif quantity % page:
                 amount = format_quantity(quantity)
-                yield Fault(below(path, name), f"must be a multiple of the page's size, not {amount}")
+                yield Fault(below(path, name), f"must be a multiple of the page size, not {amount}")
 
 
 def new_resource_faults(resources: ResourceRequirements, path: str) -> Faults:

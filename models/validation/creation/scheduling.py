@@ -24,7 +24,7 @@ from .pod import new_pod_claim_faults
 def new_priority_class_faults(item: PriorityClass) -> Faults:
     """Find faults of a new priority class."""
     if item.name.startswith("system-") and item.global_default:
-        yield Fault("globalDefault", "cannot be true for a class of the system")
+        yield Fault("globalDefault", "cannot be true for a system PriorityClass")
 
 
 def _group_faults(spec: GroupSpec, path: str) -> Faults:

@@ -26,7 +26,7 @@ _ALONE = "ReadWriteOncePod"
 
 def _access_mode_faults(modes: tuple[str, ...], path: str) -> Faults:
     if _ALONE in modes and len(set(modes)) > 1:
-        yield Fault(path, f"must be {_ALONE} alone, or without it")
+        yield Fault(path, f"cannot combine {_ALONE} with other access modes")
 
 
 def new_claim_spec_faults(spec: PersistentVolumeClaimSpec, path: str) -> Faults:
@@ -89,7 +89,7 @@ def new_storage_class_faults(item: StorageClass) -> Faults:
         yield from _topology_faults(term, where)
         labels = {condition.key: frozenset(condition.values) for condition in term.match_label_expressions}
         if labels in seen:
-            yield Fault(where, "duplicate: there is an equal term already")
+            yield Fault(where, "duplicate of an earlier term")
         seen.append(labels)
 
 

@@ -219,6 +219,6 @@ def _changes(ask: Ask, best: Tried, plan: ConsolidationPlan) -> dict[str, object
     removed = tuple(RemoveNode(item.node) for item in plan.returned)
     if not bought.changes and not removed:
         return None
-    title = "Nodes are bought and returned"
+    title = "Add and remove nodes"
     changes = replace(bought, name="consolidation", title=title, changes=(*bought.changes, *removed))
     return changes.document()

@@ -205,7 +205,7 @@ class Search:
         """Return a bound of the price where all pods that wait are placed."""
         if not self._full(found) or self._until.expired:
             return None
-        self._begin("a bound by sums")
+        self._begin("aggregate relaxation bound")
         return least_price(self._ask, most, _SHARE_OF_SUMS * self._until.remaining, self._watch)
 
     def _full(self, found: Found) -> bool:

@@ -187,7 +187,7 @@ class _Search:
         estimator = Estimator(self._market, samples, self._least, self._budget)
         orders: dict[Expander, Counts] = {}
         for expander in EXPANDERS if self._has_time() else ():
-            self._begin(f"what an autoscaler orders ({expander})")
+            self._begin(f"autoscaler estimate ({expander})")
             until = self._until.fraction(_SHARE_OF_ORDER)
             counts = estimator.order(expander, NEVER if estimator.small else until)
             if counts is not None:
@@ -199,7 +199,7 @@ class _Search:
         for expander, counts in orders.items():
             if not self._has_time():
                 return
-            self._begin(f"the round after an order ({expander})")
+            self._begin(f"the round after scale-up ({expander})")
             best = self._found.best
             behind = worth(self._market.most, self._market.catalogue.price(counts), sum(counts)) > best.worth
             self._found.heuristics[expander] = self._offer(counts, share=0 if behind else _SHARE_OF_TRIAL)
@@ -240,7 +240,7 @@ class _Search:
 
     def _summed(self, samples: Sample, most: Counts, placed: Counts, share: float) -> dict[str, int]:
         """Search the bounds by sums of what is placed, and of the price of that; return the best known."""
-        self._begin("a bound by sums")
+        self._begin("aggregate relaxation bound")
         found = self._sums_of(samples, most).bounds(placed, self._until.fraction(share)).bounds
         before = self._bounds.get(placed, {})
         known = self._bounds[placed] = {**before, **found}
@@ -332,13 +332,13 @@ def least_of(market: Market, budget: int | None) -> Counts:
             counts[k] = missing if stock is None else min(missing, stock)
             missing -= counts[k]
         if missing:
-            words = f"its min is {limits.least}, and {limits.least - missing} can be had"
+            words = f"its min is {limits.least}, but only {limits.least - missing} can be provisioned"
             raise KubestowError(f"node group {limits.name}: {words}")
     found = tuple(counts)
     for shared in catalogue.shared:
         if shared.left(found) < 0:
             raise KubestowError(f"the node groups' min exceeds {shared.name}; lower it or raise the limit")
     if budget is not None and catalogue.price(found) > budget:
-        words = f"{money(catalogue.price(found))}, and at most {money(budget)} may be spent"
-        raise KubestowError(f"the least numbers of the node groups (min) alone cost {words}")
+        words = f"{money(catalogue.price(found))}, but the price limit is {money(budget)}"
+        raise KubestowError(f"the minimum sizes of the node groups (min) alone cost {words}")
     return found

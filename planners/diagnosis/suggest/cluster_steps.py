@@ -63,7 +63,7 @@ def _gone(asked: Asked) -> Iterator[Step]:
             yield Step(
                 kind=step_costs.TERMINATING,
                 object=f"Pod {info.key}",
-                text=f"gone from {cluster.node_names[info.initial_node]} now: it is being deleted",
+                text=f"force-delete it from {cluster.node_names[info.initial_node]}: it is terminating",
                 cost=cost,
                 series=f"{step_costs.TERMINATING} {info.key}",
                 change=DeletePod(f"pod/{info.key}"),
@@ -142,7 +142,7 @@ def _nodes(asked: Asked) -> Iterator[Step]:
         yield Step(
             kind=step_costs.ADD_NODE,
             object=what,
-            text="one more node like it" if source.startswith(LIKE) else "one more node of it",
+            text="one more node like it" if source.startswith(LIKE) else "add one node to it",
             cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),

@@ -78,10 +78,10 @@ def _elsewhere(asked: Asked, group: Group, key: str) -> Iterator[Step]:
     widened = None if wider is None else asked.costs.of(step_costs.TOPOLOGY_WIDER)
     found: list[tuple[str, int, str, str | None]] = []
     if wider is not None and widened is not None:
-        words = f"all of the group in one {wider} instead of one {key}"
+        words = f"the whole group in one {wider} instead of one {key}"
         found.append((step_costs.TOPOLOGY_WIDER, widened, words, wider))
     if dropped is not None:
-        words = f"the group in more than one {key}"
+        words = f"let the group span more than one {key}"
         found.append((step_costs.TOPOLOGY_DROPPED, dropped, words, None))
     for level, (kind, cost, text, other) in enumerate(found, start=1):
         yield Step(

@@ -166,7 +166,7 @@ def _names(groups: Sequence[Mapping[str, Any]]) -> Iterator[str]:
         if item.get("kind") == "Node":
             name = item.get("metadata", {}).get("name")
             if not isinstance(name, str):
-                raise KubestowError("--node-groups: a Node without a name")
+                raise KubestowError("--node-groups: a Node has no name")
             yield name
 
 

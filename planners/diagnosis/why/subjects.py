@@ -37,7 +37,7 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
         return Subject(cluster, f"Pod {cluster.pods[i].key}", (i,), group)
     if len(named) > 1:
         keys = ", ".join(group.key for group in named)
-        raise KubestowError(f"{cluster.snapshot.name}: '{name}' is the name of {len(named)} groups: {keys}")
+        raise KubestowError(f"{cluster.snapshot.name}: '{name}' matches {len(named)} groups: {keys}")
     return group_subject(cluster, named[0])
 
 
@@ -65,5 +65,5 @@ def _waiting(cluster: Cluster, called: str, members: Iterable[int]) -> tuple[int
     pods = cluster.pods
     waiting = tuple(i for i in members if pods[i].initial_node < 0 and not pods[i].terminating)
     if not waiting:
-        raise KubestowError(f"{cluster.snapshot.name}: no pod of {called} waits")
+        raise KubestowError(f"{cluster.snapshot.name}: {called} has no pending pods")
     return waiting

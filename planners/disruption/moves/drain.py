@@ -86,7 +86,7 @@ def drain(
     task = task_of(snapshot, nodes, wanted, watch)
     decision = _Decision(snapshot, task, search, progress, watch, start)
     named = in_name_order.InNameOrder(task)
-    watch("draining by name")
+    watch("draining in name order")
     by_name = named.run()
     interrupted = not _until_interrupted(decision, by_name)
     original, task = task, decision.task

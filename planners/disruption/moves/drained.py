@@ -56,13 +56,16 @@ def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
                 held[home] -= 1
                 begun.add(home)
                 if home not in closed and pod not in companions:
-                    yield f"step {number} takes {moving.cluster.pods[pod].key} from a node that is open"
+                    yield (
+                        f"step {number} evicts {moving.cluster.pods[pod].key} from a node that is not "
+                        "cordoned"
+                    )
             case Bind(pod, node):
                 held[node] += 1
                 where[pod] = node
             case Uncordon(node):
                 if held[node]:
-                    yield f"step {number} takes {task.name(node)} back before it is empty"
+                    yield f"step {number} uncordons {task.name(node)} before it is empty"
                 closed.discard(node)
                 done.add(node)
         if task.rolling and len(begun - done) > task.rolling:

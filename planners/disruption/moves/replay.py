@@ -79,7 +79,7 @@ def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deall
         pod = cluster.pod_index.get(step.mark or step.leave or step.bind or "")
         node = cluster.node_index.get(step.cordon or step.uncordon or named or "")
         if len(said) != 1 or (named is not None) != (step.bind is not None):
-            raise ReplayFailure(f"the moves fail their replay: step {number} does not say one thing")
+            raise ReplayFailure(f"the moves fail their replay: step {number} must specify exactly one action")
         match next(iter(said)):
             case "mark" if pod is not None:
                 found.append(Mark(pod))
@@ -165,7 +165,7 @@ class _Run:
                 self._closed.add(node)
             case Uncordon(node):
                 name = self._cluster.node_names[node]
-                fault = "" if node in self._closed else f"uncordons {name}, which is open"
+                fault = "" if node in self._closed else f"uncordons {name}, which is not cordoned"
                 self._closed.discard(node)
                 self._left = {i: (old, home if home != node else -1) for i, (old, home) in self._left.items()}
         return fault
@@ -174,16 +174,16 @@ class _Run:
         """Give the devices of a claim back that is reserved for nobody, or only for a pod that waits."""
         claims = self.state.claims
         if claims is None or claim not in claims.allocations or not claims.idle(claim):
-            return f"deallocates {claim}, which is not allocated, or reserved for others"
+            return f"deallocates {claim}, which is not allocated, or reserved for other pods"
         self.state.deallocate(claim)
         return ""
 
     def _mark(self, pod: int) -> str:
         key = self._cluster.pods[pod].key
         if self.state.node_of[pod] < 0:
-            return f"marks {key}, which does not run"
+            return f"marks {key}, which is not running"
         if self.state.terminating[pod]:
-            return f"marks {key}, which terminates already"
+            return f"marks {key}, which is already terminating"
         reason = self._moving.movable.reasons.get(pod)
         if reason is not None:
             return f"marks {key}, which may not move: {WORDS[reason]}"
@@ -209,7 +209,7 @@ class _Run:
             self.state.remove(pod)
             return ""
         if pod not in self._marked:
-            return f"takes {self._cluster.pods[pod].key} away before it is marked"
+            return f"removes {self._cluster.pods[pod].key} before it is marked"
         self._marked.remove(pod)
         self._left[self._moving.replaced_by(pod)] = pod, int(self.state.node_of[pod])
         self.state.remove(pod)
@@ -221,12 +221,12 @@ class _Run:
         if pod in self._waiting:
             return self._admit(pod, node, where)
         if pod not in self._left:
-            return f"{where}, which replaces no pod that left"
+            return f"{where}, which replaces no evicted pod"
         old, home = self._left[pod]
         if node == home:
             return f"{where}, which {cluster.pods[old].key} has just left"
         if node in self._closed:
-            return f"{where}, which takes no pods now"
+            return f"{where}, which is not accepting pods"
         status = framework_for(cluster, pod).filter_node(state, pod, node)
         if not status.ok:
             return f"{where}: {status.plugin}: {', '.join(status.reasons)}"
@@ -240,7 +240,7 @@ class _Run:
     def _admit(self, pod: int, node: int, where: str) -> str:
         """Bind a pod that waits in the input; whether its group may have it is a matter of the end."""
         if node in self._closed:
-            return f"{where}, which takes no pods now"
+            return f"{where}, which is not accepting pods"
         status = framework_for(self._cluster, pod).filter_node(self.state, pod, node)
         if not status.ok:
             return f"{where}: {status.plugin}: {', '.join(status.reasons)}"
@@ -253,9 +253,9 @@ class _Run:
         """Return why the state is no end of moves, empty where it is one."""
         pods = self._cluster.pods
         for pod in sorted(self._marked):
-            return f"{pods[pod].key} is marked and never leaves"
+            return f"{pods[pod].key} is marked for eviction but never removed"
         for old, _ in self._left.values():
-            return f"{pods[old].key} leaves and is never bound again"
+            return f"{pods[old].key} is evicted but never rescheduled"
         back = {i: int(n) for i in self._moving.original if (n := self.state.node_of[i]) >= 0}
         gone = {self._moving.original[i] for i in back}
         stands = back | {i: int(self.state.node_of[i]) for i in self._came}

@@ -173,8 +173,8 @@ def _prices(nodes: tuple[Node, ...], wishes: MoveWishes) -> tuple[Ints | None, s
     digits = max(digits, 0)
     if digits > _DIGITS or sum(prices) * 10**digits > _MOST_PRICE:
         raise KubestowError(
-            f"{wishes.price}: prices of more than {_DIGITS} decimals, or of more than 10^15 of the last one "
-            "in all, are too fine to be added up exactly"
+            f"{wishes.price}: prices cannot be summed exactly with more than {_DIGITS} decimals, or a "
+            "total above 10^15 of the smallest unit; round them"
         )
     whole = [int(p.scaleb(digits)) for p in prices]
     return np.array(whole, dtype=np.int64), str(Decimal(1).scaleb(-digits))

@@ -176,7 +176,7 @@ DEEP = {
 def test_what_is_nested_too_deeply_is_told_in_words(expression):
     with pytest.raises(CompileError) as raised:
         Program(expression)
-    words = "nested more deeply than the 32 levels that the CEL runtime takes (docs/reference/dra.md)"
+    words = "nested deeper than the CEL runtime's limit of 32 levels (docs/reference/dra.md)"
     assert str(raised.value) == words
 
 

@@ -58,7 +58,7 @@ HELD = {"default/held": Allocation((result("g0"),), ON_A)}
 ROWS = [
     pytest.param([SLICE], claim("c"), [result("g0")], [], id="all is well"),
     pytest.param(
-        [SLICE], claim("c"), [], ["claim default/c: request r is served 0 times, not once"], id="nothing"
+        [SLICE], claim("c"), [], ["claim default/c: request r is allocated 0 times, not once"], id="nothing"
     ),
     pytest.param(
         [SLICE],
@@ -71,14 +71,14 @@ ROWS = [
         [SLICE],
         claim("c"),
         [result("g0"), result("g1", request="s")],
-        ["claim default/c: serves s, which is no request"],
+        ["claim default/c: has a result for the unknown request s"],
         id="a request that is none",
     ),
     pytest.param(
         [SLICE],
         claim("c", first_of("r", alternative("x"), alternative("y"))),
         [result("g0", request="r/x"), result("g1", request="r/y")],
-        ["claim default/c: request r is served 2 times, not once"],
+        ["claim default/c: request r is allocated 2 times, not once"],
         id="two alternatives",
     ),
     pytest.param(
@@ -92,42 +92,42 @@ ROWS = [
         [SLICE],
         claim("c"),
         [result("g9")],
-        ["claim default/c: r has gpu.example.com/a/g9, which node a does not reach"],
+        ["claim default/c: r has gpu.example.com/a/g9, which node a cannot access"],
         id="a device that is nowhere",
     ),
     pytest.param(
         [slice_on("b", gpu("g0"))],
         claim("c"),
         [result("g0", pool="b")],
-        ["claim default/c: r has gpu.example.com/b/g0, which node a does not reach"],
+        ["claim default/c: r has gpu.example.com/b/g0, which node a cannot access"],
         id="a device of another node",
     ),
     pytest.param(
         [slice_on("a", gpu("new"), generation=2), slice_on("a", gpu("old"), name="old")],
         claim("c"),
         [result("old")],
-        ["claim default/c: r has gpu.example.com/a/old, which node a does not reach"],
+        ["claim default/c: r has gpu.example.com/a/old, which node a cannot access"],
         id="a device of an old generation",
     ),
     pytest.param(
         [SLICE],
         claim("c", request("r", model("b"))),
         [result("g0")],
-        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not take"],
+        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not match"],
         id="a device that the selectors do not take",
     ),
     pytest.param(
         [slice_on("a", gpu("g0"))],
         claim("c", request("r", model("b"))),
         [result("g0")],
-        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not take"],
+        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not match"],
         id="or fail on",
     ),
     pytest.param(
         [SLICE],
         claim("c", request("r", of="none")),
         [result("g0")],
-        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not take"],
+        ["claim default/c: r has gpu.example.com/a/g0, which its selectors do not match"],
         id="a class that does not exist",
     ),
     pytest.param(
@@ -169,7 +169,7 @@ ROWS = [
         [SLICE],
         claim("c", request("r", count=2), distinct="numa"),
         [result("g0"), result("g1")],
-        ["claim default/c: devices are alike in gpu.example.com/numa"],
+        ["claim default/c: devices have the same gpu.example.com/numa"],
         id="devices that must differ",
     ),
     pytest.param(
@@ -190,7 +190,7 @@ ROWS = [
         [SLICE],
         claim("c", request("r", model("a"), mode="All")),
         [result("g0")],
-        ["claim default/c: r lacks gpu.example.com/a/g2, and it wants all devices"],
+        ["claim default/c: r lacks gpu.example.com/a/g2, although it requests all devices"],
         id="one of all devices is missing",
     ),
     pytest.param(
@@ -198,8 +198,8 @@ ROWS = [
         claim("c", request("r", mode="All")),
         [result("g0")],
         [
-            "claim default/c: r has gpu.example.com/a/g0, which node a does not reach",
-            "claim default/c: r wants all devices, and pool gpu.example.com/a is incomplete",
+            "claim default/c: r has gpu.example.com/a/g0, which node a cannot access",
+            "claim default/c: r requests all devices, but pool gpu.example.com/a is incomplete",
         ],
         id="all devices of an incomplete pool",
     ),
@@ -224,14 +224,17 @@ ROWS = [
         [slice_on("a", *PARTS, counters=CARD)],
         claim("c", request("r", count=3)),
         [result(f"h{k}") for k in range(3)],
-        ["counter gpu.example.com/a/1/a-gpu.example.com/card/memory: 60Gi are taken, and it has 40Gi"],
+        [
+            "counter gpu.example.com/a/1/a-gpu.example.com/card/memory: 60Gi consumed, "
+            "but the capacity is 40Gi"
+        ],
         id="a counter beside the devices",
     ),
     pytest.param(
         [slice_("counters", pool="a", of=2, counters=CARD), slice_on("a", *PARTS, of=2)],
         claim("c", request("r", mode="All")),
         [result(f"h{k}") for k in range(3)],
-        ["counter gpu.example.com/a/1/card/memory: 60Gi are taken, and it has 40Gi"],
+        ["counter gpu.example.com/a/1/card/memory: 60Gi consumed, but the capacity is 40Gi"],
         id="a counter in a slice of its own",
     ),
     pytest.param(
@@ -245,28 +248,28 @@ ROWS = [
         [slice_on("a", SHARED)],
         claim("c", request("r", capacity={"mem": "5"})),
         [share("s", 4)],
-        ["claim default/c: r takes 4 of gpu.example.com/mem of gpu.example.com/a/s: no legal amount"],
+        ["claim default/c: r consumes 4 of gpu.example.com/mem of gpu.example.com/a/s: not a valid amount"],
         id="less than was asked for",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
         claim("c", request("r", capacity={"mem": "5"})),
         [share("s", 6)],
-        ["claim default/c: r takes 6 of gpu.example.com/mem of gpu.example.com/a/s: no legal amount"],
+        ["claim default/c: r consumes 6 of gpu.example.com/mem of gpu.example.com/a/s: not a valid amount"],
         id="no step",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
         claim("c"),
         [share("s", 8)],
-        ["claim default/c: r takes 8 of gpu.example.com/mem of gpu.example.com/a/s without asking for it"],
+        ["claim default/c: r consumes 8 of gpu.example.com/mem of gpu.example.com/a/s without requesting it"],
         id="more than the default",
     ),
     pytest.param(
         [slice_on("a", SHARED)],
         claim("c"),
         [result("s", share="1")],
-        ["claim default/c: r takes nothing of gpu.example.com/mem of gpu.example.com/a/s"],
+        ["claim default/c: r consumes no gpu.example.com/mem of gpu.example.com/a/s"],
         id="a share of nothing",
     ),
     pytest.param(
@@ -275,7 +278,7 @@ ROWS = [
         [share("s", 24), share("s", 24, "2")],
         [
             "claim default/c: r has gpu.example.com/a/s twice",
-            "device gpu.example.com/a/s: 48 of gpu.example.com/mem are taken, and it has 40",
+            "device gpu.example.com/a/s: 48 of gpu.example.com/mem consumed, but the capacity is 40",
         ],
         id="more than there is, twice for one request",
     ),
@@ -283,14 +286,14 @@ ROWS = [
         [slice_on("a", gpu("g0", capacity={"mem": "4"}))],
         claim("c", request("r", capacity={"mem": "5"})),
         [result("g0")],
-        ["claim default/c: r has gpu.example.com/a/g0, which lacks a capacity that is asked for"],
+        ["claim default/c: r has gpu.example.com/a/g0, which lacks a requested capacity"],
         id="too little capacity",
     ),
     pytest.param(
         [SLICE],
         claim("c"),
         [result("g0", share="1")],
-        ["claim default/c: r has gpu.example.com/a/g0 as a share, which it is not"],
+        ["claim default/c: r has gpu.example.com/a/g0 as a share, contrary to its allowMultipleAllocations"],
         id="a share of a device of its own",
     ),
 ]
@@ -349,7 +352,7 @@ def test_what_was_too_much_before_is_not_told():
         pytest.param(
             {"nodeSelector": zone("z1")},
             None,
-            ["claim default/c: node b is said to reach gpu.example.com/net/g0, and does not"],
+            ["claim default/c: node b is selected but cannot access gpu.example.com/net/g0"],
             id="not everywhere",
         ),
         pytest.param(
@@ -358,7 +361,7 @@ def test_what_was_too_much_before_is_not_told():
         pytest.param(
             {"allNodes": True},
             NodeSelector.model_validate(zone("z2")),
-            ["claim default/c: was allocated for node a, which its node selector leaves out"],
+            ["claim default/c: was allocated for node a, which its node selector excludes"],
             id="not where it was chosen",
         ),
     ],
@@ -371,17 +374,17 @@ def test_nodes(where, selector, expected):
 def test_a_device_that_binds_to_a_node_is_reached_from_nowhere_else():
     net = slice_("net", gpu("g0", extra={"bindsToNode": True}), allNodes=True)
     assert check([net], claim("c"), result("g0", pool="net"), selector=None) == [
-        "claim default/c: node b is said to reach gpu.example.com/net/g0, and does not"
+        "claim default/c: node b is selected but cannot access gpu.example.com/net/g0"
     ]
 
 
 def test_gates():
     parts = slice_on("a", *PARTS, counters=CARD)
     off = check([parts], claim("c"), result("h0"), gates="DRAPartitionableDevices=false")
-    assert off == ["claim default/c: r has gpu.example.com/a/h0, which node a does not reach"]
+    assert off == ["claim default/c: r has gpu.example.com/a/h0, which node a cannot access"]
     apart = slice_on("a", PARTS[0])
     off = check([apart], claim("c"), result("h0"), gates="DRAPartitionableDevices=false")
-    assert off == ["claim default/c: r has gpu.example.com/a/h0, which takes counters"]
+    assert off == ["claim default/c: r has gpu.example.com/a/h0, which consumes counters"]
     tainted = slice_on("a", gpu("g0", taints=[("bad", "NoSchedule")]))
     assert check([tainted], claim("c"), result("g0"), gates="DRADeviceTaints=false") == []
     shared = slice_on("a", SHARED)

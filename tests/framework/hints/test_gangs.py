@@ -66,14 +66,14 @@ CHANGES = {
     "another group of the tree comes": (None, BESIDE, True, False),
     "a group of another tree comes": (None, ELSEWHERE, False, False),
     "the root comes": (None, ROOT, True, False),
-    "a group of groups above it comes": (None, INNER, True, False),
-    "a group of groups of the tree comes elsewhere": (None, composite("new", parent="root"), True, False),
+    "a composite pod group above it comes": (None, INNER, True, False),
+    "a composite pod group of the tree comes elsewhere": (None, composite("new", parent="root"), True, False),
     "the root of another tree comes": (None, composite("other"), False, False),
     "one whose own parent is missing comes": (None, composite("new", parent="gone"), False, False),
     "another group of the tree asks for fewer": (BESIDE, group("beside", gang=1, parent="root"), True, False),
     "it asks for more": (BESIDE, group("beside", gang=4, parent="root"), False, False),
-    "a group of groups changes": (composite("root", gang=2), composite("root", gang=1), False, False),
-    "a group of groups goes": (composite("new", parent="root"), None, False, False),
+    "a composite pod group changes": (composite("root", gang=2), composite("root", gang=1), False, False),
+    "a composite pod group goes": (composite("new", parent="root"), None, False, False),
 }
 
 

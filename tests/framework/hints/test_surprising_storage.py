@@ -107,7 +107,7 @@ FREE = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             driver(storageCapacity=True),
             driver(),
-            sentence="15: one whose capacity is not looked at any more does",
+            sentence="15: one whose capacity is not examined any more does",
         ),
         *(
             row(

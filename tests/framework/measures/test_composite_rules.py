@@ -48,22 +48,22 @@ ENDS = {
         {"x-0": "a1", "y-0": "a1"},
         (),
         [
-            "gang default/y stands with 1 of 2 members",
-            "composite pod group default/root stands with 1 of 2 groups",
+            "gang default/y has only 1 of 2 members",
+            "composite pod group default/root has only 1 of 2 groups",
         ],
     ),
     "one child alone is not enough": (
         [*PAIR, *members()],
         {"x-0": "a1"},
         (),
-        ["composite pod group default/root stands with 1 of 2 groups"],
+        ["composite pod group default/root has only 1 of 2 groups"],
     ),
     "a child that runs stands": ([*PAIR, *members(x="a1")], {"y-0": "a1", "y-1": "a2"}, (), []),
     "unless it has left": (
         [*PAIR, *members(x="a1")],
         {"y-0": "a1", "y-1": "a2"},
         ("x-runs",),
-        ["composite pod group default/root stands with 1 of 2 groups"],
+        ["composite pod group default/root has only 1 of 2 groups"],
     ),
     "children in two blocks": (
         [*PAIR, *members()],
@@ -93,7 +93,7 @@ ENDS = {
         ],
         {"x-0": "a1"},
         (),
-        ["composite pod group default/top stands with 1 of 2 groups"],
+        ["composite pod group default/top has only 1 of 2 groups"],
     ),
     "without a gang one child is enough": (
         [composite("root"), *PAIR[1:], *members()],

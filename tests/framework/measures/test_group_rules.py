@@ -34,7 +34,7 @@ GANG = group("g", gang=2)
 RACK = group("g", "rack")
 BOTH = group("g", "rack", gang=3)
 WHOLE = group("g", disruptionMode="PodGroup")
-QUORUM = "gang default/g stands with {} of {} members"
+QUORUM = "gang default/g has only {} of {} members"
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ QUORUM = "gang default/g stands with {} of {} members"
             {"p0": "a"},
             (),
             [
-                "default/p0 is placed, and pod group default/g waits: "
+                "default/p0 is placed, but pod group default/g is blocked: "
                 "waiting for minCount pods from a gang to appear in scheduling queue",
                 QUORUM.format(1, 9),
             ],
@@ -112,7 +112,7 @@ QUORUM = "gang default/g stands with {} of {} members"
             [WHOLE, *members(running=["a", "c"])],
             {},
             ["r1"],
-            ["pod group default/g is evicted whole or not at all: default/r1 leaves and default/r0 stays"],
+            ["pod group default/g must be evicted as a whole: default/r1 is evicted but default/r0 is not"],
             id="not evicted whole",
         ),
         pytest.param(
@@ -166,7 +166,7 @@ TREE = [
             {},
             ["r0"],
             [
-                "composite pod group default/c is evicted whole or not at all: default/r0 leaves and "
+                "composite pod group default/c must be evicted as a whole: default/r0 leaves and "
                 "default/other stays"
             ],
             id="one of its groups leaves",

@@ -102,8 +102,9 @@ def test_a_release_without_trees_says_what_it_overlooks():
     parts = group("x", parent="root"), group("y", parent="root"), group("alone")
     (note,) = overlooked_parents(cluster(*parts))
     assert note == (
-        "kube-scheduler 1.36 knows no CompositePodGroups: 2 PodGroups are scheduled without the parent; "
-        "trees of groups need --kube-version 1.37"
+        "kube-scheduler 1.36 does not support CompositePodGroups: 2 PodGroups are "
+        "scheduled without the parent; "
+        "group hierarchies need --kube-version 1.37"
     )
     assert overlooked_parents(cluster(*parts, release="1.37")) == []
     assert overlooked_parents(cluster(group("alone"))) == []

@@ -41,8 +41,8 @@ ALL = 'device.attributes["gpu.example.com"].model == "whole"'
         pytest.param(
             [FULL, low("v").guard(1000), budget("k", allowed=0, app="low"), BIG],
             [
-                "less important pods on n are guarded: beyond their budgets only priority 1000 or higher may "
-                "evict them"
+                "lower-priority pods on n are guarded: only priority 1000 or higher may "
+                "evict them in violation of their budgets"
             ],
             id="a guard that keeps the room is named",
         ),
@@ -53,7 +53,7 @@ ALL = 'device.attributes["gpu.example.com"].model == "whole"'
         ),
         pytest.param(
             [FULL, low("v").priority(10).terminating(), BIG],
-            ["n takes it once default/v, which is being deleted, is gone"],
+            ["n fits it once default/v, which is being deleted, is gone"],
             id="a pod that is being deleted and holds the room is named",
         ),
         pytest.param(

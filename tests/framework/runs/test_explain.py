@@ -17,7 +17,7 @@ SAMPLE = DATA / "conformance"
 INSTANCES = [path for family in sorted(SAMPLE.iterdir()) for path in sorted(family.glob("*.instance.*"))[::3]]
 
 ZONE = "topology.kubernetes.io/zone"
-ONLY = "; only waiting pods are explained"
+ONLY = "; only pending pods can be explained"
 
 P = pod("p").req(cpu="2").label(app="web").priority(10)
 SMALL = node("n", cpu="1", zone="z1")
@@ -77,25 +77,25 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([SMALL, P], ["2 cpu wanted, 1 of 1 free: 1 short"], id="a resource"),
+        pytest.param([SMALL, P], ["2 cpu requested, 1 of 1 free: 1 short"], id="a resource"),
         pytest.param(
             [SMALL, P.req(memory="12Gi"), pod("v").req(memory="1Gi").on("n")],
-            ["2 cpu wanted, 1 of 1 free: 1 short", "12Gi memory wanted, 7Gi of 8Gi free: 5Gi short"],
+            ["2 cpu requested, 1 of 1 free: 1 short", "12Gi memory requested, 7Gi of 8Gi free: 5Gi short"],
             id="two resources",
         ),
         pytest.param(
             [BIG, P.req({"example.com/gpu": "2"})],
-            ["2 example.com/gpu wanted, 0 of 0 free: 2 short"],
+            ["2 example.com/gpu requested, 0 of 0 free: 2 short"],
             id="a resource that the node does not have",
         ),
         pytest.param(
             [BIG, P.req(memory="17123456789")],
-            ["15.95Gi memory wanted, 8Gi of 8Gi free: 7.95Gi short"],
+            ["15.95Gi memory requested, 8Gi of 8Gi free: 7.95Gi short"],
             id="rows of digits are rounded",
         ),
         pytest.param(
             [node("n", pods="1"), pod("v").on("n"), P.req(cpu="1")],
-            ["1 pod wanted, 0 of 1 free: 1 short"],
+            ["1 pod requested, 0 of 1 free: 1 short"],
             id="a slot",
         ),
         pytest.param([BIG.cordoned(), P], ["the node is cordoned"], id="a cordoned node"),
@@ -111,7 +111,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
         pytest.param(
             [BIG.label(disk="hdd"), P.select(disk="ssd", fast="yes")],
-            ["disk=ssd wanted, the node has disk=hdd", "fast=yes wanted, the node has no fast"],
+            ["disk=ssd required, the node has disk=hdd", "fast=yes required, the node has no fast"],
             id="labels of a node selector",
         ),
         pytest.param(
@@ -146,7 +146,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
                     )
                 ),
             ],
-            ["disk notin (hdd,tape) wanted, the node has disk=hdd"],
+            ["disk notin (hdd,tape) required, the node has disk=hdd"],
             id="the conditions of the nearest term",
         ),
         pytest.param(
@@ -194,7 +194,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
         pytest.param(
             [BIG, pod("v").anti("hostname", {"app": "web"}).on("n"), P],
-            ["default/v in kubernetes.io/hostname=n, kept away by its anti-affinity"],
+            ["default/v in kubernetes.io/hostname=n, whose anti-affinity rejects this pod"],
             id="a pod that wants to be alone",
         ),
         pytest.param(
@@ -204,7 +204,7 @@ TWICE = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
         pytest.param(
             [SMALL.cordoned(), P],
-            ["the node is cordoned", "2 cpu wanted, 1 of 1 free: 1 short"],
+            ["the node is cordoned", "2 cpu requested, 1 of 1 free: 1 short"],
             id="every filter is asked, not only the first that rejects",
         ),
     ],
@@ -221,7 +221,7 @@ def test_amounts_are_exact_for_programs():
         "free": "8Gi",
         "allocatable": "8Gi",
         "short": "8533522197",
-        "text": "15.95Gi memory wanted, 8Gi of 8Gi free: 7.95Gi short",
+        "text": "15.95Gi memory requested, 8Gi of 8Gi free: 7.95Gi short",
     }
 
 
@@ -263,11 +263,13 @@ def test_volumes(objects, expected):
     "objects, expected",
     [
         pytest.param(
-            [devices.claim("c")], ["no free devices here for all of default/c"], id="no device for the claim"
+            [devices.claim("c")],
+            ["not enough free devices on this node for default/c"],
+            id="no device for the claim",
         ),
         pytest.param(
             [node("m"), devices.claim("c", has=[("r", "m", "g")], at="m")],
-            ["the devices of claim default/c are not reached from here"],
+            ["the devices of claim default/c are not accessible from this node"],
             id="devices elsewhere",
         ),
     ],
@@ -286,7 +288,7 @@ def test_a_member_of_a_group_is_seen_beside_the_members_before_it():
     assert (document["result"], document["podGroup"]) == ("unschedulable", "default/g")
     assert document["message"].startswith("0/1 nodes are available: 1 Insufficient cpu. no new claims")
     [there] = document["nodes"]
-    assert [item["text"] for item in there["missing"]] == ["1 cpu wanted, 0 of 2 free: 1 short"]
+    assert [item["text"] for item in there["missing"]] == ["1 cpu requested, 0 of 2 free: 1 short"]
 
 
 # -- the order --
@@ -401,7 +403,7 @@ def test_pods_before_it_in_the_queue_are_placed_first():
     assert explain(two, "p")["place"] == 2
     assert [
         said_there for said_there in said(node("n", cpu="3"), P.named("first").priority(20), P).values()
-    ] == [["2 cpu wanted, 1 of 3 free: 1 short"]]
+    ] == [["2 cpu requested, 1 of 3 free: 1 short"]]
 
 
 def test_alone_it_comes_before_all_others():
@@ -413,7 +415,7 @@ def test_room_that_is_promised_to_a_nominated_pod_is_told():
     nominated = P.named("first").priority(20).nominated("n")
     there = row(node("n", cpu="2"), crowd(), nominated, P)
     assert there["nominated"] == ["default/first"]
-    assert there["missing"][0]["text"] == "2 cpu wanted, -1 of 2 free: 3 short"
+    assert there["missing"][0]["text"] == "2 cpu requested, -1 of 2 free: 3 short"
 
 
 # -- pods that are not tried --
@@ -431,7 +433,7 @@ def test_room_that_is_promised_to_a_nominated_pod_is_told():
         pytest.param(
             P.scheduler("other"),
             "untried",
-            "no profile of the configuration is called 'other', the pod's schedulerName",
+            "no scheduler profile matches the pod's schedulerName 'other'",
             id="no profile",
         ),
         pytest.param(
@@ -472,13 +474,11 @@ def test_no_nodes_at_all():
             "web-7", "there is no pod 'web-7'; did you mean web-0, web-1 or web-2?", id="a name nobody has"
         ),
         pytest.param("xyz", "there is no pod 'xyz'", id="nothing like it"),
-        pytest.param(
-            "twin", "'twin' is the name of 2 pods: default/twin, other/twin", id="a name that two have"
-        ),
-        pytest.param("r", f"Pod default/r is on node n already{ONLY}", id="a running pod"),
+        pytest.param("twin", "'twin' matches 2 pods: default/twin, other/twin", id="a name that two have"),
+        pytest.param("r", f"Pod default/r is already on node n{ONLY}", id="a running pod"),
         pytest.param(
             "lost",
-            f"Pod default/lost is on node gone already, which is not in the input{ONLY}",
+            f"Pod default/lost is already on node gone, which is not in the input{ONLY}",
             id="a pod on a node that is not there",
         ),
         pytest.param("done", f"Pod default/done has finished (Succeeded){ONLY}", id="finished"),

@@ -49,7 +49,10 @@ def test_the_pod_that_is_meant(name, namespace, meant):
             id="two namespaces",
         ),
         pytest.param(
-            "db", "default", "test: there is no pod 'default/db'; there is shop/db", id="another namespace"
+            "db",
+            "default",
+            "test: there is no pod 'default/db'; did you mean shop/db?",
+            id="another namespace",
         ),
     ],
 )

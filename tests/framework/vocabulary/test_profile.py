@@ -173,7 +173,7 @@ def test_weights(plugins, weight):
     [
         pytest.param(
             {"filter": {"enabled": [{"name": "Trimaran"}]}},
-            "Trimaran.*not known",
+            "unknown plugin 'Trimaran'",
             id="an unknown plugin",
         ),
         pytest.param(
@@ -201,7 +201,7 @@ def test_weights(plugins, weight):
         ),
         pytest.param(
             {"filter": {"enabled": [{"name": "NodePorts"}, {"name": "NodePorts"}]}},
-            "plugins.filter.enabled: plugin NodePorts is there twice",
+            "plugins.filter.enabled: plugin NodePorts is listed twice",
             id="one plugin twice at a point",
         ),
     ],

@@ -211,7 +211,7 @@ def test_a_claim_that_can_be_of_two_pods_keeps_all_names_and_says_so():
     found = list(anonymous([*pods, claim], anonymiser))
     assert [item["metadata"]["name"] for item in found] == ["a-b", "a", ANY, "a-b-c"]
     assert found[2]["metadata"]["name"] != "d"
-    assert anonymiser.notes[0].endswith("can be read in two ways: a-b-c")
+    assert anonymiser.notes[0].endswith("are ambiguous: a-b-c")
 
 
 def test_pods_and_claims_of_a_stateful_set_keep_their_numbers():
@@ -380,7 +380,7 @@ def test_a_selector_that_looks_into_texts_keeps_them_and_says_so():
     assert found[0]["spec"]["driver"] == "gpu.acme.com"
     assert found[0]["spec"]["devices"][0]["attributes"] == attributes
     assert found[1]["spec"] == kind["spec"]
-    assert anonymiser.notes[0].startswith("2 names of drivers and values of attributes stay as they are")
+    assert anonymiser.notes[0].startswith("2 driver names and attribute values are not anonymised")
 
 
 @pytest.mark.parametrize(

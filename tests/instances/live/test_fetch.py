@@ -93,7 +93,7 @@ def test_every_page_is_told():
     with serving(bundled()) as cluster:
         fetched = Fetched(cluster)
     lists = [(f"listing {item.resource}, page 1: objects",) for item in ASKED if item.model in KINDS.values()]
-    assert [told[:1] for told in fetched.progress] == [("asking the cluster what it serves",), *lists]
+    assert [told[:1] for told in fetched.progress] == [("discovering API resources",), *lists]
     assert sum(told[1] for told in fetched.progress[1:]) == len(fetched.names)
 
 
@@ -133,13 +133,13 @@ WHOLE = [
     pytest.param(
         [fine, forgotten("3:")],
         [],
-        "parts are of different moments",
+        "pages may be inconsistent",
         id="A forgotten list goes on with the token that the server offers",
     ),
     pytest.param(
         [fine, fine, forgotten()],
         [],
-        "parts are of different moments",
+        "pages may be inconsistent",
         id="A forgotten list without a token is begun anew and each object comes once",
     ),
 ]
@@ -196,7 +196,7 @@ def counting(handler):
 HOPELESS = [
     pytest.param([busy("1")] * TRIES, "does not answer .* after 6 tries: too many", id="A server stays busy"),
     pytest.param([cut] * TRIES, "does not answer .* the connection was lost", id="A page is always cut off"),
-    pytest.param([fine, *[forgotten()] * 5], "forgot the list 5 times", id="A list is always forgotten"),
+    pytest.param([fine, *[forgotten()] * 5], "token expired 5 times", id="A list is always forgotten"),
     pytest.param(
         [sending(["x", 3])],
         r"/pods: page 1: items\[0\] must be an object",
@@ -210,10 +210,10 @@ HOPELESS = [
     pytest.param([sending("xyz")], "/pods: page 1: items must be a list", id="The items are no list"),
     pytest.param(
         [sending([{"metadata": {"name": f"p-{n}"}}], "7") for n in range(9)],
-        "/pods: the list has no end: page 2 leads back",
+        "/pods: pagination loops: page 2 leads back",
         id="A server repeats a token",
     ),
-    pytest.param([counting] * 500, "/pods: the list has no end", id="A server counts for ever"),
+    pytest.param([counting] * 500, "/pods: pagination loops", id="A server counts for ever"),
     pytest.param([broken], "is not a JSON object; check the API", id="What answers is something else"),
 ]
 
@@ -283,15 +283,15 @@ def test_a_kind_that_may_not_be_listed_is_noted_and_the_note_stays_with_the_snap
         fetched = Fetched(cluster)
     [note] = snapshot_of(fetched.objects).notes
     assert note.startswith(
-        "the user of kubectl may not list poddisruptionbudgets.policy, so the snapshot has none"
+        "the kubectl user may not list poddisruptionbudgets.policy, so the snapshot omits them"
     )
-    assert "verb list is needed" in note
+    assert "grant the list verb" in note
     assert fetched.fetch.forbidden == ["poddisruptionbudgets.policy"]
 
 
 @pytest.mark.parametrize("resource", ["nodes", "pods"])
 def test_there_is_no_snapshot_without_nodes_or_pods(resource):
-    words = f"may not list {resource}: verb list is needed on {resource} .docs/live.md has the ClusterRole"
+    words = f"may not list {resource}: grant the list verb on {resource} .docs/live.md has the ClusterRole"
     with serving(bundled(rules=without(resource))) as cluster, pytest.raises(KubestowError, match=words):
         Fetched(cluster)
 
@@ -301,7 +301,7 @@ def test_one_namespace_alone_is_noted():
         fetched = Fetched(cluster, "shop")
         assert cluster.lists(PODS) == ["/api/v1/namespaces/shop/pods?limit=500"]
         assert cluster.lists("nodes") == ["/api/v1/nodes?limit=500"]
-    assert "only objects of one namespace" in fetched.fetch.notes[0]
+    assert "only one namespace was listed" in fetched.fetch.notes[0]
 
 
 def test_the_time_of_the_round_is_that_of_the_server():

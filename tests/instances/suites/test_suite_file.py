@@ -87,7 +87,7 @@ WRONG = [
     ("standard input", "instances: ['-']", "instances[0].source: must be a path or the name"),
     ("an instance without a source", "instances: [{name: a}]", "instances[0].source: required"),
     ("a number for an instance", "instances: [5]", "instances[0]: must be a map"),
-    ("a release that is not known", "{kubeVersion: 1.2, instances: [a]}", "'1.2' is not a release"),
+    ("a release that is not known", "{kubeVersion: 1.2, instances: [a]}", "'1.2' is not a supported release"),
     ("a gate that is not known", "{featureGates: {X: false}, instances: [a]}", "unknown gate 'X'"),
     ("a gate that is a text", "{featureGates: {X: 'no'}, instances: [a]}", "X: must be true or false"),
     ("no time", "{timeLimit: 0, instances: [a]}", "timeLimit: must be a positive number of seconds"),
@@ -174,7 +174,7 @@ def test_a_tier_is_a_line_and_instances_are_sorted():
         ("{tier: t, sense: up, value: 1, by: v}", "sense: must be max or min, not 'up'"),
         ("{tier: t, sense: max, value: x, by: v}", "value: must be an integer, not 'x'"),
         ("{tier: t, sense: max, by: v}", "value: required"),
-        ("{tier: t, sense: max, value: 2, bound: 1, by: v}", "bound: the value 2 is beyond it"),
+        ("{tier: t, sense: max, value: 2, bound: 1, by: v}", "bound: the value 2 violates this bound"),
         ("{tier: t, sense: max, value: 1, by: v, bond: 2}", "bond: unknown field"),
     ],
 )

@@ -128,10 +128,10 @@ def test_all_else_stays():
 @pytest.mark.parametrize(
     "change, note",
     [
-        (set_to("pod/p", "spec.priority", 2), "Pod shop/p: nothing that a round depends on is changed"),
+        (set_to("pod/p", "spec.priority", 2), "Pod shop/p: the change does not affect scheduling"),
         (
             set_to("deploy/web", "spec.template.spec.priority", 2),
-            "Deployment shop/web: the template holds for pods to come; those that are there keep theirs",
+            "Deployment shop/web: the template applies to new pods only; existing pods are unchanged",
         ),
     ],
 )
@@ -145,15 +145,15 @@ def test_notes(change, note):
         (set_to("pod/q", "spec.priority", 1), "changes[0]: set: there is no Pod q in the input"),
         (
             set_to("pod/p", "spec.priorty", 1),
-            "Pod shop/p: spec.priorty: an unknown field; did you mean priority?",
+            "Pod shop/p: spec.priorty: unknown field; did you mean priority?",
         ),
         (set_to("pod/p", "spec.priority", "x"), "Pod shop/p: spec.priority: must be an integer"),
         (set_to("pod/p", "spec.priorityClassName", "none"), "there is no PriorityClass 'none'"),
-        (set_to("pod/p", "spec.priority.x", 1), "'x' is not below a map"),
+        (set_to("pod/p", "spec.priority.x", 1), "'x' is not inside a map"),
         (set_to("pod/p", "spec.containers[3].name", "x"), "there is no item [3]"),
         (set_to("pod/p", "metadata.name", "x"), "name and namespace cannot change"),
         (set_to("pdb/keep", "spec.minAvailable", -1), "PodDisruptionBudget shop/keep: spec.minAvailable"),
-        (set_to("frob/p", "spec.x", 1), "'frob/p' names no object"),
+        (set_to("frob/p", "spec.x", 1), "'frob/p' is not an object reference"),
         ({"profile": {"kind": "KubeSchedulerConfiguration", "profiles": 3}}, "profiles: must be a list"),
     ],
 )

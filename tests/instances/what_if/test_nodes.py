@@ -156,9 +156,9 @@ def test_a_new_name_is_a_free_one():
     [
         ({"remove": "n9"}, "test: changes[0]: remove: there is no Node n9 in the input"),
         ({"cordon": "n9"}, "there is no Node n9"),
-        ({"zoneDown": "z"}, "no node has the label topology.kubernetes.io/zone=z; there are: a, b"),
+        ({"zoneDown": "z"}, "no node has the label topology.kubernetes.io/zone=z; available: a, b"),
         ({"addNodes": "like:n9"}, "there is no Node n9"),
-        ({"addNodes": "big"}, "there is no node group 'big'; there are: none"),
+        ({"addNodes": "big"}, "there is no node group 'big'; available: none"),
         ({"addNodes": "like:n1", "count": 0}, "0 nodes cannot be added"),
     ],
 )

@@ -146,7 +146,7 @@ def test_the_file_of_the_page_can_be_read():
         ({"kind": "Scenario", "changes": []}, "kind: must be WhatIf, not 'Scenario'"),
         ({"changes": [{}]}, "changes[0]: must specify exactly one change of addNodes"),
         ({"changes": [{"remove": "a", "cordon": "b"}]}, "changes[0]: must specify exactly one change"),
-        ({"changes": [{"remove": "a", "count": 1}]}, "changes[0].count: unknown field; known are remove"),
+        ({"changes": [{"remove": "a", "count": 1}]}, "changes[0].count: unknown field; choose from remove"),
         ({"changes": [{"scale": "deploy/web"}]}, "changes[0].replicas: required"),
         ({"changes": [{"set": "pod/p"}]}, "changes[0].field: required"),
         ({"chagnes": [], "changes": [{"remove": "a"}]}, "chagnes: unknown field"),

@@ -97,9 +97,9 @@ def test_a_copy_that_came_and_went_is_told_as_neither_new_nor_lost():
     [
         ("deploy/wbe", 1, "there is no Deployment wbe in the input"),
         ("pod/old", 1, "'pod/old' must be a Deployment or ReplicaSet or StatefulSet or Job"),
-        ("rs/web-1", 1, "ReplicaSet shop/web-1 is kept at its number by Deployment shop/web: scale that"),
-        ("deploy/web", 10**6, "1000000 copies cannot be had"),
-        ("web", 1, "'web' names no object"),
+        ("rs/web-1", 1, "ReplicaSet shop/web-1 is managed by Deployment shop/web; scale that instead"),
+        ("deploy/web", 10**6, "cannot scale to 1000000 replicas"),
+        ("web", 1, "'web' is not an object reference"),
     ],
 )
 def test_what_cannot_be_scaled_is_told(scale, replicas, words):

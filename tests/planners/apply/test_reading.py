@@ -55,8 +55,8 @@ REFUSED = [
     ),
     pytest.param(
         put(["stats", "admissible"], False),
-        "stats.admissible: is false: the plan wastes an eviction, evicts what it binds, "
-        "or evicts a part of a group",
+        "stats.admissible: is false: the plan wastes an eviction, evicts a pod that it binds, "
+        "or evicts part of a group",
         id="an outcome that is no plan",
     ),
     pytest.param(
@@ -127,7 +127,7 @@ def test_a_claim_to_a_volume_has_one_place(places, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     document["objects"]["volumeClaims"] = [{"claim": "default/data", "uid": "u", **places}]
     result, file = run(document, tmp_path)
-    told = "objects: must have either a volume or the node for which one is made"
+    told = "objects: must have either a volume or a node to provision one for"
     assert result.stderr == f"kubestow: error: {file}: PersistentVolumeClaim default/data: {told}\n"
 
 

@@ -86,7 +86,7 @@ def test_without_apply_it_only_looks(tmp_path):
         "would x",
         "if that is refused, would x",
         *["would x"] * 3,
-        "nothing was changed; APPLY=1 does it",
+        "nothing was changed; set APPLY=1 to apply",
     ]
 
 
@@ -128,9 +128,9 @@ def test_the_script_of_a_plan(tmp_path):
     condition = {"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler"}
     condition["message"] = "kubestow: preempting to accommodate pod default/p"
     assert [[json.loads(w) if w[:1] == "{" and w[1:2] == '"' else w for w in line] for line in lines] == [
-        ["check", "check that pod default/v is the one of the plan", "default", "pods/v",
+        ["check", "check that pod default/v has the planned UID", "default", "pods/v",
          "{.metadata.uid}", v],
-        ["check", "check that pod default/p is the one of the plan and waits", "default", "pods/p",
+        ["check", "check that pod default/p has the planned UID and waits", "default", "pods/p",
          "{.metadata.uid} {.spec.nodeName}", f"{p} "],
         ["patch", "nominate pod default/p to node a", "default", "pods/p", "status", "strategic",
          {"metadata": {"uid": p}, "status": {"nominatedNodeName": "a"}}],
@@ -138,7 +138,7 @@ def test_the_script_of_a_plan(tmp_path):
          "/api/v1/namespaces/default/pods/v/eviction",
          {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "v", "namespace": "default"},
           "deleteOptions": {"preconditions": {"uid": v}}}, "1"],
-        ["if_refused", "patch", "say in the status of pod default/v that it is preempted",
+        ["if_refused", "patch", "mark pod default/v as preempted",
          "default", "pods/v", "status", "strategic",
          {"metadata": {"uid": v}, "status": {"conditions": [condition]}}],
         ["if_refused", "delete", "delete pod default/v", "/api/v1/namespaces/default/pods/v",

@@ -144,12 +144,12 @@ def test_the_estimators_order_stands_beside_it_and_what_is_saved():
 
 
 def test_least_numbers_beyond_the_price_are_told():
-    with pytest.raises(KubestowError, match=r"alone cost 2, and at most 1"):
+    with pytest.raises(KubestowError, match=r"alone cost 2, but the price limit is 1"):
         answer(cluster(ONE), groups({**SMALL, "min": 2}), MILLION)
 
 
 def test_least_numbers_beyond_the_stock_are_told():
-    with pytest.raises(KubestowError, match="small: its min is 2, and 1 can be had"):
+    with pytest.raises(KubestowError, match="small: its min is 2, but only 1 can be provisioned"):
         answer(cluster(ONE), groups({**SMALL, "min": 2, "stock": 1}))
 
 

@@ -165,7 +165,7 @@ def test_a_core_of_devices_in_a_round_of_thirty_nodes_is_solved_once_more():
     objects = large()
     told = answered(objects, "g")
     assert told["proof"]["kind"] == "search"
-    assert of_core(objects, told) == (KEEPS, True, "solved once more, with plain Booleans")
+    assert of_core(objects, told) == (KEEPS, True, "solved again with an independent Boolean model")
 
 
 def test_a_wrong_core_of_such_a_round_is_refused():

@@ -186,7 +186,7 @@ def test_a_victim_that_may_be_evicted_does_not_stay():
 @pytest.mark.parametrize(
     "told, message",
     [
-        ({"answer": "impossible"}, "no document of `kubestow explain --why -o json`"),
+        ({"answer": "impossible"}, "not valid output of `kubestow explain --why -o json`"),
         ({**KEPT, "subject": "Pod default/x"}, "there is no pod"),
         ({**KEPT, "subject": 5}, "subject: Input should be"),
         ({**KEPT, "pods": [5]}, "pods.0: Input should be"),
@@ -194,9 +194,9 @@ def test_a_victim_that_may_be_evicted_does_not_stay():
         ({**KEPT, "proof": {"kind": "faith"}}, "proof.kind"),
         ({key: KEPT[key] for key in KEPT if key != "core"}, "core: Field required"),
         ({**KEPT, "core": [{**ROW, "without": {**ROW["without"], "others": "asleep"}}]}, "without.others"),
-        ({"steps": 3}, "no document of `kubestow solve`"),
-        ({"optimal": "x"}, "no document of `kubestow solve`"),
-        ({"optimal": [1]}, "no document of `kubestow solve`"),
+        ({"steps": 3}, "not valid output of `kubestow solve`"),
+        ({"optimal": "x"}, "not valid output of `kubestow solve`"),
+        ({"optimal": [1]}, "not valid output of `kubestow solve`"),
     ],
 )
 def test_other_documents_are_refused(told, message):
@@ -211,7 +211,7 @@ def test_a_plan_is_replayed_and_its_bounds_are_counted():
     plan = solve(cluster(*GUARDED), OPTIONS)
     *findings, unread = check_document(cluster(*GUARDED), plan.model_dump(by_alias=True))
     assert all(item.holds for item in findings)
-    assert (unread.holds, unread.how) == (None, "not looked at")
+    assert (unread.holds, unread.how) == (None, "not examined")
     assert unread.claim.startswith("stats: ")
     assert "scheduled[priority=10] is at most 0" in [item.claim for item in findings]
 
@@ -261,15 +261,15 @@ def test_a_plan_is_not_called_inadmissible_without_a_broken_rule():
 def test_a_plan_without_objects_has_them_unchecked():
     told = solve(cluster(*PARTLY), OPTIONS).model_dump(by_alias=True)
     found = {c.claim: c.holds for c in check_document(cluster(*PARTLY), {**told, "objects": None})}
-    assert found["objects are those that the steps touch"] is None
+    assert found["objects match the steps"] is None
 
 
 @pytest.mark.parametrize(
     "change, claim",
     [
-        pytest.param(_set(["tiers", 0, "optimal"], 99), "the table of tiers", id="a value of the table"),
+        pytest.param(_set(["tiers", 0, "optimal"], 99), "the tier table", id="a value of the table"),
         pytest.param(_set(["firstDifference"], "fallback"), "firstDifference", id="the first difference"),
-        pytest.param(_set(["pods"], [MOVED]), "the table of pods", id="a pod"),
+        pytest.param(_set(["pods"], [MOVED]), "the pod table", id="a pod"),
         pytest.param(_set(["withoutEvictions", "pods"], [RELIANT]), "the pods that rely", id="a reliant pod"),
     ],
 )
@@ -305,7 +305,7 @@ def test_a_core_of_rules_of_devices_is_searched_once_more():
     assert told["proof"]["kind"] == "search"
     assert {row["kind"] for row in told["core"]} == {"deviceRequest", "deviceConstraint"}
     found = {item.claim: item for item in check_document(cluster(*PAIRED), told)}
-    assert found["no plan places it while all of them apply"].how == "every step after every other tried"
+    assert found["no plan places it while all of them apply"].how == "exhaustive search over step orders"
     assert all(item.holds for item in found.values() if not item.claim.startswith("fields other than"))
 
 
@@ -314,7 +314,7 @@ def test_devices_that_a_removal_would_have_and_that_are_not_there_are_refused(fi
     told = document(PAIRED)
     told["core"][1]["without"]["allocations"][0]["devices"][0][field] = "no-such"
     [found] = wrong(PAIRED, told)
-    assert found.startswith("without it there is a place")
+    assert found.startswith("placeable without this rule")
 
 
 @pytest.mark.parametrize("kind", ["deviceRequest", "deviceConstraint"])
@@ -367,9 +367,9 @@ def test_the_exit_code_tells_whether_it_holds(change, code):
     "text, line",
     [
         ("{", "is not JSON"),
-        ("[]", "is not one object"),
+        ("[]", "must be a single object"),
         ("a: [", "is neither JSON nor YAML"),
-        ('{"optimal": "x"}', "error: -: no document of `kubestow solve`"),
+        ('{"optimal": "x"}', "error: -: not valid output of `kubestow solve`"),
         ('{"answer": "placed", "subject": 5}', "placed.subject: Input should be"),
     ],
 )
@@ -396,7 +396,7 @@ def test_a_document_that_names_no_input_is_one_line(text):
         pytest.param(
             {"r.yaml": "apiVersion: v1\nkind: List\nitems: []\n"},
             ["r.yaml", "plan.json"],
-            "r.yaml: is a Kubernetes object, no earlier answer",
+            "r.yaml: is a Kubernetes object, not a kubestow result",
             id="a list of objects",
         ),
     ],
@@ -410,5 +410,5 @@ def test_what_is_no_answer_where_the_answer_belongs_is_told_in_one_line(
     told = CliRunner().invoke(main, ["check", *arguments])
     assert told.exit_code == 2
     assert words in told.stderr
-    assert "takes an earlier answer first, then what it was made from" in told.stderr
+    assert "takes the result first, then its input" in told.stderr
     assert told.stderr.count("\n") == 1

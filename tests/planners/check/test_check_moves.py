@@ -65,20 +65,20 @@ def test_a_drain_that_is_impossible_is_not_checked():
         pytest.param(
             DRAIN,
             lambda d: d["stages"].pop(),
-            "the stages are those of the steps",
+            "the stages match the steps",
             id="a stage that is missing",
         ),
         pytest.param(ADMIT, lambda d: d["optimal"]["steps"].pop(0), EVERY, id="a mark that is left out"),
         pytest.param(
             ADMIT,
             lambda d: d["optimal"]["moves"].pop(),
-            "moves are those of the steps",
+            "moves match the steps",
             id="a move not listed",
         ),
         pytest.param(
             ADMIT,
             lambda d: d["optimal"]["bindings"].pop(),
-            "bindings are those of the steps",
+            "bindings match the steps",
             id="a pod not listed",
         ),
         pytest.param(
@@ -118,7 +118,7 @@ def test_moves_that_were_tampered_with_do_not(command, change, claim, told):
 def test_documents_that_are_not_checked_are_named(document, command):
     result, _ = checked({"instance": "drain-one-order", **document})
     assert result.exit_code == 2
-    assert f"error: -: a document of `kubestow {command}`, of which nothing is checked" in result.stderr
+    assert f"error: -: output of `kubestow {command}` cannot be checked" in result.stderr
     assert "Traceback" not in result.output
 
 

@@ -226,7 +226,7 @@ def test_a_scheduler_without_workers_and_a_worker_are_no_engines():
         dashboard_address=None,
     ) as cluster:
         require_dask(cluster.scheduler_address)
-        with pytest.raises(KubestowError, match="is no Dask scheduler but a Worker"):
+        with pytest.raises(KubestowError, match="is not a Dask scheduler but a Worker"):
             require_dask(cluster.workers[0].address)
     with (
         distributed.LocalCluster(

@@ -36,5 +36,5 @@ def test_another_domain_contradicts_the_steps(change):
     plan, _ = solve_and_replay(ROUND, OPTIONS)
     (placement,) = plan.composite_placements
     other = plan.model_copy(update={"composite_placements": (placement.model_copy(update=change),)})
-    with pytest.raises(ReplayFailure, match="placements are not the domains"):
+    with pytest.raises(ReplayFailure, match="placements do not match the domains"):
         replay(build_cluster(ROUND), other)

@@ -162,6 +162,6 @@ def test_a_plan_whose_objects_are_others_fails_its_replay():
     lie = plan.objects.model_copy(
         update={"pods": tuple(p.model_copy(update={"uid": "other"}) for p in plan.objects.pods)}
     )
-    with pytest.raises(ReplayFailure, match="objects are not those that the steps touch"):
+    with pytest.raises(ReplayFailure, match="objects do not match the steps"):
         replay(build_cluster(snapshot), plan.model_copy(update={"objects": lie}))
     replay(build_cluster(replace(snapshot)), plan.model_copy(update={"objects": None}))

@@ -118,7 +118,7 @@ def test_a_key_may_be_asked_for():
 
 
 def test_a_key_that_no_node_has_is_refused():
-    with pytest.raises(InputError, match="no node has the label rack; there are: kubernetes"):
+    with pytest.raises(InputError, match="no node has the label rack; available: kubernetes"):
         seen(node("a"), pod("p"), key="rack")
 
 

@@ -88,7 +88,7 @@ def test_an_interpreter_that_has_it_is_one():
 )
 def test_anything_else_is_refused(text, tmp_path):
     path = script(tmp_path / "other", text)
-    with pytest.raises(KubestowError, match=r"--against: .*other is neither a Python"):
+    with pytest.raises(KubestowError, match=r"--against: .*other is neither a kubestow executable"):
         other_kubestow(path)
 
 

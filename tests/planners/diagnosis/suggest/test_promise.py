@@ -16,5 +16,5 @@ UNDECIDED = {117}
 def test_the_cheapest_steps_are_what_all_sets_and_all_plans_say(seed):
     question = asked(seed)
     if question is None or seed in UNDECIDED:
-        pytest.skip("no pod is left out that could be asked about")
+        pytest.skip("no pod is left unscheduled that could be asked about")
     assert faults(question)[0] == []

@@ -109,7 +109,7 @@ def test_a_group_is_held_in_the_next_wider_domain_before_it_is_let_go():
     objects = [place("n1", "r1"), place("n2", "r2"), group("g", "rack", gang=2), MEMBER.times(2)]
     [answer] = asked(objects, "g", costs=only("topologyWider", "topologyDropped")).answers
     assert kinds(answer) == [["topologyWider"], ["topologyDropped"]]
-    assert answer.suggestions[0].steps[0].text == "all of the group in one row instead of one rack"
+    assert answer.suggestions[0].steps[0].text == "the whole group in one row instead of one rack"
 
 
 GUARDED = [

@@ -312,7 +312,7 @@ def test_a_pod_that_another_s_eviction_makes_room_for():
     "name, message",
     [
         ("nobody", "there is no pod 'nobody'"),
-        ("on-n", "is on node n already"),
+        ("on-n", "is already on node n"),
         ("gone", "no pod of PodGroup default/gone waits"),
     ],
 )

@@ -31,12 +31,15 @@ GOOD = {
 }
 
 BAD = {
-    "a pod is lost": ("mark v, leave v", "default/v leaves and is never bound again"),
-    "a mark without an end": ("mark v", "default/v is marked and never leaves"),
-    "gone unmarked": ("leave v", "step 0 takes default/v away before it is marked"),
-    "marked twice": ("mark v, mark v", "step 1 marks default/v, which terminates already"),
-    "gone already": ("mark v, leave v, mark v", "step 2 marks default/v, which does not run"),
-    "bound before it left": ("mark v, bind v' b", "step 1 binds default/v-moved to b, which replaces no pod"),
+    "a pod is lost": ("mark v, leave v", "default/v is evicted but never rescheduled"),
+    "a mark without an end": ("mark v", "default/v is marked for eviction but never removed"),
+    "gone unmarked": ("leave v", "step 0 removes default/v before it is marked"),
+    "marked twice": ("mark v, mark v", "step 1 marks default/v, which is already terminating"),
+    "gone already": ("mark v, leave v, mark v", "step 2 marks default/v, which is not running"),
+    "bound before it left": (
+        "mark v, bind v' b",
+        "step 1 binds default/v-moved to b, which replaces no evicted pod",
+    ),
     "bound twice": ("mark v, leave v, bind v' b, bind v' c", "step 3 binds default/v-moved to c, which repl"),
     "back where it was": ("mark v, leave v, bind v' a", "step 2 binds default/v-moved to a, which default/v"),
     "no room": (
@@ -53,7 +56,7 @@ BAD = {
         "cordon b, mark v, leave v, bind v' b",
         "step 3 binds default/v-moved to b, which takes",
     ),
-    "opened while open": ("uncordon b", "step 0 uncordons b, which is open"),
+    "opened while open": ("uncordon b", "step 0 uncordons b, which is not cordoned"),
     "unknown pod": ("mark z", "step 0 names an unknown pod or node"),
     "unknown node": ("mark v, leave v, bind v' z", "step 2 names an unknown pod or node"),
 }
@@ -81,7 +84,7 @@ def test_what_does_not(text, fault):
     ],
 )
 def test_a_step_says_one_thing(step):
-    with pytest.raises(ReplayFailure, match="step 0 does not say one thing"):
+    with pytest.raises(ReplayFailure, match="step 0 must specify exactly one action"):
         replay(moving_of(*ROUND), [step])
 
 
@@ -98,12 +101,12 @@ def test_who_terminates_may_leave_without_a_mark_and_is_not_replaced():
     replay(moving_of(*full), steps("leave t, mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="Insufficient cpu"):
         replay(moving_of(*full), steps("mark v, leave v, bind v' b"))
-    with pytest.raises(ReplayFailure, match="step 1 takes default/t away before it is marked"):
+    with pytest.raises(ReplayFailure, match="step 1 removes default/t before it is marked"):
         replay(moving_of(*full), steps("leave t, leave t"))
 
 
 def test_a_node_may_be_closed_from_the_start():
-    with pytest.raises(ReplayFailure, match="to b, which takes no pods now"):
+    with pytest.raises(ReplayFailure, match="to b, which is not accepting pods"):
         replay(moving_of(*ROUND), steps("mark v, leave v, bind v' b"), closed=["b"])
 
 
@@ -124,7 +127,7 @@ def test_a_member_stays_in_the_rack_of_its_group():
     members = (V.member("g"), W.member("g"))
     moving = moving_of(*racks, group("g", "rack", gang=2), *members)
     replay(moving, steps("mark v, leave v, bind v' b"))
-    with pytest.raises(ReplayFailure, match="to c, where its pod group does not take it"):
+    with pytest.raises(ReplayFailure, match="to c, where its pod group's constraints reject it"):
         replay(moving, steps("mark v, leave v, bind v' c"))
 
 

@@ -34,12 +34,12 @@ def test_pods_that_wait_are_bound(text):
     "text, admit, fault",
     [
         pytest.param(
-            "bind p b", False, "step 0 binds default/p to b, which replaces no pod", id="not told to"
+            "bind p b", False, "step 0 binds default/p to b, which replaces no evicted pod", id="not told to"
         ),
         pytest.param("bind p a", True, "NodeResourcesFit: Insufficient cpu", id="no room"),
         pytest.param("bind p b, bind p a", True, "step 1 binds default/p to a, which replaces", id="twice"),
-        pytest.param("cordon b, bind p b", True, "which takes no pods now", id="a closed node"),
-        pytest.param("bind m b", True, "gang default/g stands with 1 of 2 members", id="a part of a gang"),
+        pytest.param("cordon b, bind p b", True, "which is not accepting pods", id="a closed node"),
+        pytest.param("bind m b", True, "gang default/g has only 1 of 2 members", id="a part of a gang"),
     ],
 )
 def test_what_does_not_hold(text, admit, fault):
