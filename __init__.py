@@ -1,12 +1,11 @@
-"""kubestow: provably best scheduling rounds for Kubernetes, beside kube-scheduler's own.
+"""kubestow: provably optimal scheduling rounds for Kubernetes, compared with kube-scheduler.
 
     import kubestow as ks
 
     ks.compare("cluster.json.gz")
     ks.why("cluster.json.gz", "shop/web-5")
 
-docs/python.md has the rest. The package imports nothing by itself: each name is loaded when it is first
-used, so ``import kubestow`` and ``kubestow --help`` are instant.
+See docs/python.md. Names are imported on first use, so ``import kubestow`` and ``kubestow --help`` are fast.
 """
 
 from __future__ import annotations

@@ -53,7 +53,7 @@ def suggest(
     alternatives : int
         The maximum number of suggestions.
     others_may_wait : bool
-        Whether others may be left out or evicted for it.
+        Allow other pods to be evicted or left unscheduled.
     costs : str, Path or StepCosts, optional
         Costs and limits of steps, or a file of them.
     node_groups : sequence
@@ -95,7 +95,7 @@ def what_if(
     Parameters
     ----------
     *changes : str, Path or dict
-        A scenario each: a file of changes, or what such a file holds.
+        One scenario each: a file of changes, or its contents.
     """
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.what_if.apply import changed_by
@@ -201,9 +201,9 @@ def rebalance(
     least : str, optional
         `memory` breaks ties between plans by the memory of the pods that move.
     frontier : bool
-        Whether the best gain for each number of moves is wanted, too.
+        Also compute the best gain for each number of moves.
     price : str
-        The label or annotation of nodes that has their price; `cheapest` takes one.
+        The node label or annotation with the price; required for `cheapest`.
     moves : MoveOptions, optional
         Overrides of which pods are movable.
     """

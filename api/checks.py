@@ -25,7 +25,7 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     Raises
     ------
     InputError
-        For the first object that an API server would refuse, or that has the kind and name of another one.
+        If an object is invalid or duplicated.
     """
     objects: list[KubeObject] = [item for name in FIELDS.values() for item in getattr(snapshot, name)]
     titles = Counter(map(title, objects))
@@ -58,7 +58,7 @@ def stored(pod: Pod, classes: PriorityClasses) -> Pod:
     Raises
     ------
     InputError
-        If an API server would refuse it, or there is no class of the name that it has.
+        If the pod is invalid or its PriorityClass does not exist.
     """
     check_new(pod, "")
     pod = default_pod(pod)

@@ -1,4 +1,4 @@
-"""Where a round comes from: a file, a live cluster, a bundled instance, or builders."""
+"""Get a cluster from a file, a live cluster, a bundled instance or builders."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from rich.console import RenderableType
 
 Instance: TypeAlias = "Cluster | Snapshot | str | Path"
-"""What functions take: a cluster, or what `load` loads one from."""
+"""A cluster, or a source that `load` accepts."""
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -60,7 +60,7 @@ class Cluster(Shown):
         )
 
     def report(self) -> RenderableType:
-        """Return a line: nodes and pods."""
+        """Return a one-line count of nodes and pods."""
         from rich.text import Text
 
         from ..reports.words import count
@@ -74,7 +74,7 @@ class Cluster(Shown):
         )
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each pod: namespace, name, node (None: waiting), priority."""
+        """Return a data frame with a row for each pod: namespace, name, node (None if pending), priority."""
         return frame(
             {
                 "namespace": pod.namespace,
@@ -114,7 +114,7 @@ def load(
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default.
     expand : bool
-        Whether workloads get the pods that they lack.
+        Create the missing pods of workloads as pending pods.
     feature_gates : str
         ``"Name=false,..."``
     scheduler_profiles : mapping, optional
@@ -160,7 +160,7 @@ def live(
     Parameters
     ----------
     context, kubeconfig : str
-        In kubectl's words; each kubectl's own where it is empty.
+        Passed to kubectl; empty uses its default.
     kube_version, now, expand, feature_gates, scheduler_profiles, watch
         As in `load`.
     annotations : sequence of str

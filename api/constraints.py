@@ -23,9 +23,9 @@ def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
     Parameters
     ----------
     plugin : type of FilterPlugin
-        The filter; its `name` is the family's name, and no other plugin's.
+        The filter. Its `name` must be unique and equal the family's.
     family : Family
-        The rows.
+        The encoder, which adds the constraint to the model.
 
     Raises
     ------

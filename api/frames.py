@@ -1,4 +1,4 @@
-"""Rows as a data frame of the library that is installed."""
+"""Convert rows to a pandas or polars data frame."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ Frame: TypeAlias = Any
 
 
 def frame(rows: Iterable[Mapping[str, Any]]) -> Frame:
-    """Return rows as a DataFrame, of pandas where it is installed, else of polars.
+    """Return rows as a pandas DataFrame, or a polars one if pandas is missing.
 
     Raises
     ------
     KubestowError
-        Where neither is installed.
+        If neither is installed.
     """
     table = list(rows)
     if find_spec("pandas") is not None:

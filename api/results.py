@@ -100,7 +100,7 @@ class Solution(Result):
         )
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each pending pod: its node, or why it waits."""
+        """Return a data frame with a row for each pending pod: its node, or why it is unscheduled."""
         nominated = {nomination.pod for nomination in self.plan.nominations}
         placed = [
             {"pod": pod, "node": node, "nominated": pod in nominated, "message": None}
@@ -191,7 +191,7 @@ class Fitted(Result):
         return fit_report(self.fit)
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each node that takes copies in the optimum."""
+        """Return a data frame with a row for each node that receives copies in the optimum."""
         return frame(node.model_dump() for node in self.fit.optimal.nodes)
 
 
@@ -269,7 +269,7 @@ class Studied(Result):
         return study_report(self.study)
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each tier of each instance; of one that failed, its error."""
+        """Return a data frame with a row for each tier of each instance, or for its error."""
         rows: list[dict[str, Any]] = []
         for item in self.study.instances:
             about = item.model_dump(exclude={"tiers"})
@@ -279,12 +279,12 @@ class Studied(Result):
 
 @dataclass(frozen=True, eq=False, repr=False)
 class StudiedFolder(Result):
-    """The folder of a study, as it is now.
+    """The current contents of a study folder.
 
     Attributes
     ----------
     folder : StudyFolder
-        What `kubestow study STUDY.yaml --into DIR` wrote, or writes still.
+        The output of `kubestow study STUDY.yaml --into DIR`, which may still be running.
     """
 
     folder: StudyFolder

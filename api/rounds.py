@@ -1,4 +1,4 @@
-"""Questions about one round: the functions of the Python interface, one for each command."""
+"""API functions that operate on one round, one for each command."""
 
 from __future__ import annotations
 
@@ -253,7 +253,7 @@ def why(
     Parameters
     ----------
     name : str
-        `namespace/name` of a waiting pod or of a pod group, or a unique name.
+        `namespace/name` of a pending pod or pod group, or a unique name.
     headline : bool
         Stop once it is proven whether any plan places the pod.
     cores : int
@@ -320,11 +320,11 @@ def fit(
     Parameters
     ----------
     pod : PodBuilder, str or Path
-        What is copied: a builder, a pod or workload (`deploy/web`) of the instance, or a file.
+        The template: a builder, a pod or workload (`deploy/web`) of the instance, or a file.
     most : int, optional
         Stop at this number of copies.
     evict : bool
-        Whether less important pods may be evicted.
+        Allow preemption of lower-priority pods.
     ignore_pending : bool
         Whether to ignore the pending pods in the input.
     """

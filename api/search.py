@@ -42,7 +42,7 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
     "tiers": ((Integral, type(None)), "an integer or None"),
     "limits": ((EvictionLimits,), "EvictionLimits"),
 }
-"""Field of `SolveOptions` to the types that it takes, and what they are called."""
+"""The accepted types of each `SolveOptions` field, and their description in errors."""
 
 
 def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> SolveOptions:
@@ -51,7 +51,7 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
     Raises
     ------
     KubestowError
-        Where there is no such option, or a value has the wrong type or is out of range.
+        If an option is unknown, or a value has the wrong type or is out of range.
     """
     from ..solver.options import SolveOptions
 

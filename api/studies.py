@@ -87,7 +87,7 @@ class Study:
         Raises
         ------
         InputError
-            Where it is no such folder.
+            If the path is not a study folder.
         """
         from ..studies.folder import StudyFolder
 

@@ -1,8 +1,8 @@
-"""Constraint families of the CP-SAT model: one file a family, listed once, in order.
+"""Constraint families of the CP-SAT model: one module each, registered here in order.
 
-An encoder states what every admissible order must satisfy in the end, a necessary condition; the replay
-decides whether an order exists. Each file ends with its `Family`: what the model, the division into parts
-and the search for an order ask of it.
+An encoder states necessary conditions on the final state of every admissible order; the replay decides
+whether an order exists. Each module ends with its `Family`, the interface to the model, the decomposition and
+the step ordering.
 """
 
 from __future__ import annotations

@@ -1,11 +1,10 @@
-"""Room on a node: every resource that a new pod asks for, and the pod slots.
+"""Node capacity: every resource that a new pod requests, and pod slots.
 
     Σ request_r(c)·y[c,n] − Σ usage_r(v)·evicted[v] <= allocatable_r(n) − requested_r(n)
 
-for each node n and resource r; for the slots with 1 in place of request and usage. A node that is
-over-committed already refuses only pods that ask for the resource, so its row holds only while such a pod
-lands there. Final counts suffice: the last pod bound sees all others and no victim leaves after its
-preemptor.
+for each node n and resource r; for slots, request and usage are 1. An overcommitted node rejects only pods
+that request the resource, so its row is enforced only if such a pod is placed there. Final counts suffice:
+the last pod bound sees all others, and no victim leaves after its preemptor.
 
 Units: milli-CPU, bytes, whole units. Source: kube-scheduler 1.34.1 noderesources/fit.go.
 """

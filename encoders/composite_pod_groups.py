@@ -1,4 +1,4 @@
-"""Groups of groups: enough children stand, and a whole subtree stays in one domain.
+"""Composite pod groups: enough children run, and a whole subtree stays in one domain.
 
 For a PodGroup g of a tree with quorum m (`minCount`, 1 without a gang), and a CompositePodGroup c with M
 (`minGroupCount`, 1 without a gang), with the literals stands[·], and gains[·], true whenever a member below
@@ -14,8 +14,8 @@ For each constrained key k of c, with one literal per domain d, at most one of t
     in[c,k,d]  ->  every running member below that is outside d leaves
     in[g,k',d']  ->  one of the in[c,k,d] that share nodes with d', for every constrained child g of c
 
-The last row follows from the others; it tells the search which racks are in which block. A part of a round
-that lacks groups of a tree is not held to the tree's rules: the whole is.
+The last row is redundant; it tells the search which racks are in which block. A subproblem that lacks some
+groups of a tree omits the tree's constraints, which the full round enforces.
 
 Source: KEP-6012; docs/reference/groups.md.
 """

@@ -1,8 +1,8 @@
-"""The variables of one model, accessed in terms of the domain.
+"""The variables of one model, accessed by pod class, node and victim.
 
-Encoders never index `y[...]`; they call `count(cls, node)`, `lands(cls, nodes)`, `evicted(victims)`. An
-impossible pair has no variable at all, helper literals are made on first use, and every variable is named so
-that an exported model can be read.
+Encoders call `count(cls, node)`, `lands(cls, nodes)` and `evicted(victims)` instead of indexing `y[...]`.
+Infeasible pairs have no variable, and helper literals are created on first use. Variables are named so that
+exported models are readable.
 """
 
 from __future__ import annotations
@@ -72,15 +72,15 @@ class Context:
             self.at_most(self.placed([cls]), cls.size, name=f"size[{pods[cls.pod].key}]")
 
     def classes_on(self, node: int) -> Sequence[PodClass]:
-        """Classes that may stand on a node."""
+        """Return the classes that may be placed on a node."""
         return self._classes_on.get(node, ())
 
     def count(self, cls: PodClass, node: int) -> cp_model.IntVar | None:
-        """How many pods of the class are newly on the node; None where none can be."""
+        """Return the number of the class's pods placed on the node; None if none can be."""
         return self.counts.get((cls.index, node))
 
     def placed(self, classes: Iterable[PodClass], nodes: Iterable[int] | None = None) -> Terms:
-        """How many pods of the classes are newly placed, on the given nodes or anywhere."""
+        """Return the number of the classes' pods placed on the given nodes, or anywhere."""
         variables: list[cp_model.IntVar] = []
         uppers: list[int] = []
         wanted = None if nodes is None else list(nodes)
@@ -98,7 +98,7 @@ class Context:
         return Terms(variables, [1] * len(variables), uppers)
 
     def evicted(self, victims: Iterable[VictimClass]) -> Terms:
-        """How many pods of the victim classes leave."""
+        """Return the number of evicted pods of the victim classes."""
         terms = Terms()
         for v in victims:
             terms.add(self.evictions[v.index], v.size)
@@ -107,9 +107,9 @@ class Context:
     def at_most(
         self, terms: Terms, bound: int, *, when: cp_model.IntVar | None = None, name: str = ""
     ) -> None:
-        """Add the row that an expression is at most `bound`, where literal `when` holds, unless it always is.
+        """Constrain an expression to at most `bound`, enforced by literal `when`; skip redundant rows.
 
-        For small coefficients: amounts of resources go through `linear.add_at_most`.
+        For small coefficients only: use `linear.add_at_most` for resource amounts.
         """
         if terms.high > bound:
             add_row(
@@ -123,9 +123,9 @@ class Context:
             )
 
     def lands(self, cls: PodClass, nodes: Sequence[int] | Bools) -> cp_model.IntVar | None:
-        """Return a literal that is true whenever a pod of the class is newly on one of the nodes.
+        """Return a literal that is implied by placing a pod of the class on one of the nodes.
 
-        One direction only: it may be true without a pod. None where no pod of the class can be there.
+        It may also be true without a placement. None if no pod of the class can be placed there.
         """
         row, limits = self._row[cls.index], self._limits[cls.index]
         found = np.flatnonzero(nodes).tolist() if isinstance(nodes, np.ndarray) else sorted(nodes)
@@ -145,7 +145,7 @@ class Context:
         return self._lands[key]
 
     def any_bought(self, nodes: Iterable[int]) -> cp_model.IntVar | None:
-        """Return a literal that is true exactly where one of the nodes is there; None where one always is."""
+        """Return a literal that is true exactly if one of the nodes exists; None if one always does."""
         where = tuple(nodes)
         if not self.bought or any(n not in self.bought for n in where):
             return None
@@ -159,7 +159,7 @@ class Context:
         return self.memo(("any bought", where), make)
 
     def all_gone(self, victim: VictimClass) -> cp_model.IntVar:
-        """Return a literal that may be true only if every pod of the victim class leaves."""
+        """Return a literal that implies that every pod of the victim class is evicted."""
         variable = self.evictions[victim.index]
         if victim.size == 1:
             return variable
@@ -170,7 +170,7 @@ class Context:
         return self._gone[victim.index]
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
-        """Return what `make()` returned when this key was first asked for: literals that families share."""
+        """Return the result of `make()`, cached by key, so that families can share literals."""
         if key not in self._memo:
             self._memo[key] = make()
         value: T = self._memo[key]
@@ -185,7 +185,7 @@ class Context:
         least: int | None = None,
         most: int | None = None,
     ) -> None:
-        """Register a tier; `least` and `most` limit its value where the terms alone reach further."""
+        """Register a tier; `least` and `most` tighten the range implied by its terms."""
         low = terms.low if least is None else max(least, terms.low)
         high = terms.high if most is None else min(most, terms.high)
         self.goals.append(Goal(name, sense, terms, low, high))

@@ -6,12 +6,11 @@
     violating[v] <= evicted[v]
     violating[v] > 0 and v guarded with A  ->  Σ y[c,n] >= 1 over preempting classes c of priority >= A
 
-A victim belongs to the lowest pending priority above its own, a guarded violating one to the lowest such that
-is >= A too (`framework.rules.belonging`); each priority has a tier of violating victims and one for each
-victim priority. Where the two levels of a guarded victim differ, a violating eviction counts at the second
-level instead of the first: evicted[v] − violating[v]. Evicting a pod that terminates already costs nothing.
-Limits on evictions (`models.eviction_limits`) are rows over the whole round; pods that one spares are no
-victims at all:
+A victim is charged to the lowest pending priority above its own; a guarded, violating victim to the lowest
+that is also >= A (`framework.rules.belonging`). Each priority has a tier for violations and one for each
+victim priority. If a guarded victim's two levels differ, the first counts only evicted[v] − violating[v].
+Terminating pods cost nothing. Eviction limits (`models.eviction_limits`) exclude protected pods from the
+victims, and add global rows:
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
@@ -139,7 +138,7 @@ def _goals(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
 
 
 class Leaving(NamedTuple):
-    """Victims that cost the same: how many leave, at most `size`, and how many of them violate a budget."""
+    """Victims of equal cost: the number evicted, at most `size`, and the number that violate a budget."""
 
     priority: int
     guard: int | None

@@ -1,9 +1,8 @@
-"""The interface of a constraint family to models, parts and orders.
+"""The interface between a constraint family and the model, decomposition and step ordering.
 
-A family states what every admissible order must satisfy in the end (`encode`), and three things about a round
-that do not depend on any solution: how many pods of a class a node can take at most (`limit`), which classes
-and victims can matter to each other although they never share a node (`ties`), and which filters depend on
-earlier steps (`order_sensitive`). What a family does not need is left at its default.
+`encode` states conditions that the final state of every admissible order satisfies. Three optional hooks are
+independent of any solution: `limit` bounds the pods of a class per node, `ties` couples classes and victims
+across nodes, and `order_sensitive` identifies filters that depend on earlier steps.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Tie(NamedTuple):
-    """Classes and victim classes that belong to one part of the round."""
+    """Pod classes and victim classes that are coupled, and so belong to one component."""
 
     classes: Sequence[PodClass]
     victims: Sequence[VictimClass]
@@ -28,7 +27,7 @@ class Tie(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class Relation:
-    """A class whose filter may decide differently before and after others have come or gone.
+    """A class whose filter result depends on the order of bindings and evictions.
 
     Attributes
     ----------
@@ -37,10 +36,9 @@ class Relation:
     classes, victims : sequence
         The classes and victims on which its decision depends.
     supporting : bool
-        Whether a victim may be needed until it leaves: for what it is or for what it has.
+        Whether the filter may need a victim, or something that it holds, to be present.
     choosing : bool
-        Whether the decision depends on variables of the family's own as well (which devices), not only on
-        where pods stand.
+        Whether the result also depends on the family's own variables, such as device choices.
     """
 
     carrier: PodClass
@@ -51,17 +49,17 @@ class Relation:
 
 
 def no_limit(problem: Problem, cls: PodClass) -> Ints | None:
-    """Return None: the family limits no class on any node by itself."""
+    """Return None: the family sets no per-node limit."""
     return None
 
 
 def no_ties(problem: Problem) -> Iterable[Tie]:
-    """Return nothing: the family joins only pods of one node, or only adds a tier."""
+    """Return nothing: the family couples only pods on one node, or only adds a tier."""
     return ()
 
 
 def no_relations(problem: Problem) -> Iterable[Relation]:
-    """Return nothing: what holds by the family in the end holds in every order."""
+    """Return nothing: if the final state satisfies the family, so does every order."""
     return ()
 
 
@@ -88,18 +86,16 @@ class Family:
     encode : function
         Add its variables, constraints and tiers.
     limit : function
-        An upper bound on the members of a class on each node, int64[N], or None for no bound. The class
-        comes with the limits that families before it have found; the problem has no classes yet.
+        An upper bound on the pods of a class on each node, int64[N], or None. The class carries the limits of
+        earlier families; the problem has no classes yet.
     ties : function
-        The classes and victims that can matter to each other by the family. Whatever shares a node is tied
-        already.
+        The classes and victims that the family couples. Those that share a node are already coupled.
     order_sensitive : function
-        The relations by which an order may be wrong although its end is right.
+        Relations that can make an order invalid although its final state is valid.
     heedless : function
-        Whether pods of a class take what the filters of other profiles check and their own do not: such a
-        class is bound last.
+        Whether a class uses a resource that only other profiles check. Such a class is bound last.
     own_moves : function
-        Whether a plan may have moves for the class that move no pod (claims are deallocated).
+        Whether the class may need steps that move no pod, such as deallocating claims.
     """
 
     name: str
@@ -119,7 +115,7 @@ def unfiltered(problem: Problem, name: str, cls: PodClass, others: Sequence[PodC
 
 @dataclass(frozen=True)
 class Preference:
-    """What one `--prefer` adds: `encode` the last tier, `ties` what it makes matter to each other."""
+    """A `--prefer` option: `encode` adds the last tier, and `ties` gives the coupling that it causes."""
 
     encode: Callable[[Context], None]
     ties: Callable[[Problem], Iterable[Tie]] = no_ties

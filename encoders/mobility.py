@@ -1,4 +1,4 @@
-"""Who may move in a round, and what for: what `encoders.moves` reads."""
+"""The movable pods of a round and the goal of moving them: the input of `encoders.moves`."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ class Mobility:
     ----------
     goal : MoveGoal
     successors : mapping
-        Running pod that may move -> the pending pod that its controller makes in its place.
+        Movable pod -> the pending pod that replaces it.
     rules : MoveRules
     charges : mapping
         Running pod that may move -> the budgets that cover it, by index.
     floors : tuple
-        Sets of nodes, each with the most that may become free.
+        Sets of nodes, each with the maximum number that may be emptied.
     kept : bool[N]
-        Nodes that a pod keeps which can neither move nor goes with its node.
+        Nodes that an unmovable pod prevents from being emptied.
     prices : int64[N] or None
-        Of each node, in whole units; None where nodes have none.
+        The integer price of each node; None if nodes have no price.
     most : int or None
-        Most moves.
+        The maximum number of moves.
     memory : bool
         Whether the memory of the pods that move is a tier.
     waiting : bool
-        Whether pods that wait are placed first, and hold nodes as those do that move.
+        Whether pending pods are placed first, and keep nodes in use as moved pods do.
     """
 
     goal: MoveGoal

@@ -1,19 +1,20 @@
-"""Moves: a running pod leaves, and what its controller makes in its place is placed.
+"""Moves: a running pod is evicted, and its replacement is placed.
 
     Σ_n y[c,n] >= Σ moved[v]                     over the victims v whose successors are of class c
     Σ_n y[c,n] − Σ moved[v] <= pending(c)        a successor is there only once its pod has left
     Σ moved[v] <= most
 
-with the evictions of the model as `moved`. Nobody needs a preemptor, and no budget is a row: it limits who is
-away at one time, which is a matter of the order, and whoever may never be away is no victim.
+`moved` are the model's eviction variables. Moves need no preemptor. PodDisruptionBudgets add no row: they
+limit simultaneous disruptions, which the step ordering handles, and pods that can never be disrupted are not
+victims.
 
-A node n is free if nobody stays or lands who could go elsewhere:
+A node n is free if no movable pod stays or is placed on it:
 
     free[n] -> moved[v] = size(v), y[c,n] = 0        (a node that can be bought: free[n] = 1 − bought[n])
     Σ request_r(c)·y[c,n] + Σ usage_r(v)·(size(v) − moved[v]) <= room_r(n)·(1 − free[n])
 
-The second row follows from the first one and from that of the node's room; it makes the linear relaxation as
-tight as the sums are. It is scaled, what is asked rounded down.
+The second row is implied by the first and the capacity constraint, but makes the linear relaxation as tight
+as the aggregate bound. It is scaled, with requests rounded down.
 
 Source: docs/rebalance.md; docs/model.md, "Moves".
 """

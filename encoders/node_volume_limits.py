@@ -1,4 +1,4 @@
-"""NodeVolumeLimits: the volumes of a CSI driver that a node attaches in the end, each once.
+"""NodeVolumeLimits: the distinct volumes of each CSI driver attached to a node in the final state.
 
 For each node n and driver D with a limit:
 
@@ -6,14 +6,13 @@ For each node n and driver D with a limit:
     lands(c, n) -> attached[s,n]            for a class c that uses the shared volume s
     attached[s,n] or all of v leave         for running pods v that use it; it is not among those attached now
 
-own_D counts the volumes of one member that no other pod uses. Only pods whose own profile has the filter
-count: the others may come later. They may also come first, and then the volumes that they share are attached
-already:
+own_D counts a pod's unshared volumes. Only pods whose profile has the filter count, because the others may be
+bound later. They may also be bound first, and so attach shared volumes in advance:
 
     lands(c, n) -> attached[s,n] or lands(d, n)        for classes d with s whose profile has no such filter
 
-A node beyond its limit already rejects only pods that bring a volume that is not attached, so its row holds
-only while such a pod lands there.
+A node already over its limit rejects only pods that need a new attachment, so its row is enforced only if
+such a pod is placed there.
 
 Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 """

@@ -1,4 +1,4 @@
-"""`preferredTopology`: groups with preferred keys stand in few domains (KEP-5732).
+"""`preferredTopology`: minimise the domains that groups with preferred keys span (KEP-5732).
 
     Σ over groups g that gain a member, over preferred keys k of beyond[g,k]
     beyond[g,k] >= Σ_d taken[g,k,d] − 1

@@ -1,9 +1,8 @@
-"""The round as the encoders see it: classes of pending pods, classes of possible victims, budgets, numbers.
+"""The encoders' view of a round: pod classes, victim classes and budgets.
 
-Classes, not pods: pending pods with one scheduling signature (`framework.index.cluster.PodInfo.cls`) are one
-`PodClass` and a model counts them; running pods of one node that cost and free the same are one
-`VictimClass`. Everything here is computed once from the framework's index and never changes during the
-search.
+Pending pods with the same scheduling signature (`framework.index.cluster.PodInfo.cls`) form a `PodClass`,
+which the model counts. Running pods of one node with equal cost and usage form a `VictimClass`. All of it is
+computed once from the framework's index and is constant during the search.
 """
 
 from __future__ import annotations
@@ -32,23 +31,22 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, eq=False)
 class PodClass:
-    """Pending pods that no filter, score or objective can tell apart.
+    """Pending pods that are equivalent for every filter, score and objective.
 
     Attributes
     ----------
     pods : tuple of int
         Members, in queue order.
     request : int array (R,)
-        What one member asks for, in units of `Cluster.resources`; 0 for what its profile ignores.
+        One pod's requests, in units of `Cluster.resources`; 0 for resources that its profile ignores.
     bounded : bool
-        Whether its profile holds it to the room of nodes at all: resources and pod slots.
+        Whether its profile checks resources and pod slots.
     mask : bool array (N,)
-        Nodes where one member may stand in some end state: static filters pass and the node has the room once
-        every possible victim has left.
+        Nodes that pass the static filters and fit one pod once all possible victims are evicted.
     served : dict
         Resource row -> nodes where devices serve the request, since the node does not offer it (KEP-5004).
     limit : int array (N,)
-        Most members that can stand on a node at once; 0 where `mask` is false.
+        An upper bound on its pods per node; 0 if `mask` is false.
     """
 
     index: int
@@ -74,20 +72,20 @@ class PodClass:
 
 @dataclass(frozen=True, eq=False)
 class VictimClass:
-    """Running pods of one node that a plan may evict and that cost and free the same.
+    """Evictable pods of one node with equal cost and usage.
 
     Attributes
     ----------
     pods : tuple of int
         Members, the least important first (kube-scheduler's importance: earlier start is more important).
     free : bool
-        They terminate already in the input: using their room costs nothing.
+        Whether they are already terminating, so that using their capacity costs nothing.
     guard : int or None
         `allowDisruptionByPriorityGreaterThanOrEqual` (KEP-4664).
     charges : tuple of int
         Indices into `Problem.budgets` of the budgets that one eviction draws on.
     unit : int or None
-        The group that is evicted whole, these members with it; None where each leaves by itself.
+        The group with which they are evicted as a whole; None if they are evicted individually.
     """
 
     index: int
@@ -113,16 +111,15 @@ class VictimClass:
 
 @dataclass(frozen=True, eq=False)
 class Problem:
-    """All that encoders read: `cluster`, its initial `state`, the classes and the budgets.
+    """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.
 
-    With `moving` running pods move instead of being evicted: the `victims` are who may move, and what their
-    controllers make in their place is among the classes.
+    With `moving`, the `victims` are the movable pods, and the classes include their replacements.
 
     Attributes
     ----------
     optional : frozenset of int
-        Nodes that are there only where the solution buys them (`planners/capacity/provision`). Nothing runs
-        on one but its DaemonSets' pods.
+        Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
+        DaemonSet pods.
     """
 
     cluster: Cluster

@@ -1,7 +1,7 @@
-"""How many pods of each priority are placed: the first tier of every priority.
+"""The number of placed pods: the first tier of every priority.
 
-Where the round is asked about some pods (`Snapshot.asked`), whether any of them is placed comes before that;
-and before that how many of the pods are placed that are to fare no worse (`Snapshot.kept`).
+Two optional tiers come earlier: first the number of placed `Snapshot.kept` pods, then whether any
+`Snapshot.asked` pod is placed.
 """
 
 from __future__ import annotations

@@ -1,25 +1,23 @@
-"""Spread matching pods over topology domains: hard constraints.
+"""Hard topology spread constraints.
 
     running_left(d) + stricter(d) − lowest <= maxSkew              for every domain d where a carrier lands
     lowest <= running(d') + new_matching(d')                       for every domain d'
     lowest  = 0                                                    with fewer domains than minDomains
 
-One group K of carriers has equal namespace, key, effective selector, maxSkew, minDomains and eligible nodes;
-counts are pods on eligible nodes, not terminating. `stricter(d)` are the newcomers in d that match the
-selector and carry the constraint with K's maxSkew or a smaller one, all else being equal (and a minimum that
-is 0 where K's is). Other newcomers do not count on the left, nor do victims that leave; in `lowest` victims
-still count and every matching newcomer does: a matching pod without the constraint may come later, and a
-victim may leave later. This holds for every admissible order: the last one of `stricter(d)` that is bound
-saw at least the left side and at most this minimum, and its own maxSkew is no larger.
+A carrier is a pod with the constraint. A group K of carriers has equal namespace, key, effective selector,
+maxSkew, minDomains and eligible nodes. Counts cover non-terminating pods on eligible nodes. `stricter(d)` are
+the new pods in d that match the selector and carry the same constraint with K's maxSkew or less (and a
+minimum of 0 if K's is). The left side excludes other new pods and evicted victims, while `lowest` includes
+both: a matching pod without the constraint may be bound later, and a victim may leave later. Every admissible
+order satisfies this: the last pod of `stricter(d)` to be bound saw at least the left side and at most this
+minimum, and its own maxSkew is no larger.
 
-Each row of the left side holds only where a carrier lands in d (a literal); where what runs in d is within
-maxSkew by itself it holds without one as well, and needs none.
+A row is enforced only if a carrier is placed in d. It needs no enforcement literal if the running pods in d
+are within maxSkew by themselves.
 
-A carrier on a node that takes no part in the count (inclusion policies) is judged by its domain's count
-alone.
+A carrier on a node that the inclusion policies exclude is checked against its domain's count alone.
 
-A domain whose nodes are all still to be bought is one only where one of them is: else it is no part of the
-minimum, and does not count towards minDomains.
+A domain with only purchasable nodes counts towards the minimum and minDomains only if one is bought.
 
 Source: KEP-895, KEP-3022, KEP-3094; kube-scheduler 1.34.1 podtopologyspread/filtering.go.
 """
@@ -60,7 +58,7 @@ name = names.POD_TOPOLOGY_SPREAD
 class SpreadGroup:
     """Carriers K of one constraint, with its domains and the pods that count for it.
 
-    The first `certain` domains are there whatever is bought.
+    The first `certain` domains exist regardless of purchases.
     """
 
     constraint: SpreadConstraint

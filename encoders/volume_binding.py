@@ -1,12 +1,12 @@
-"""VolumeBinding: unbound claims take volumes, each volume once; smallest first is left to the order.
+"""VolumeBinding: match unbound claims to volumes; smallest-first selection is left to the ordering.
 
-Volumes that the same nodes reach and that suit the same claims are one cell q; nodes that reach the same
-cells of a kind of claim k are one region R; f[k,q,R] volumes of q serve claims of kind k there:
+Volumes with the same accessible nodes and compatible claims form a cell q. Nodes that access the same cells
+for a claim kind k form a region R. f[k,q,R] volumes of q serve claims of kind k in R:
 
     Σ_q f[k,q,R] >= Σ_{n in R} Σ_c claims_k(c)·y[c,n]        where no volume can be made for k
     Σ_k Σ_R f[k,q,R] + Σ_x u[x,q] <= |q|
 
-A claim x that several pods use goes to one cell, or has its volume made for one node:
+A shared claim x is assigned to one cell, or provisioned for one node:
 
     Σ_q u[x,q] + Σ_n s[x,n] <= 1
     lands(c, n) -> Σ_{q reached from n} u[x,q] + s[x,n] >= 1      for a class c that uses x

@@ -1,4 +1,4 @@
-"""VolumeRestrictions: a disk has one pod of a node, a ReadWriteOncePod claim has one pod of the cluster.
+"""VolumeRestrictions: no disk conflicts on a node, and one pod per ReadWriteOncePod claim.
 
     lands(c, n) + lands(d, n) <= 1                  for classes c, d whose disks conflict
     y[c,n] <= 1                                     for a class whose members' disks conflict
@@ -6,7 +6,7 @@
     Σ_c Σ_n y[c,n] <= 1                             over the classes that use a ReadWriteOncePod claim
     lands(c, anywhere) -> every running pod that uses the claim leaves
 
-Final counts suffice: conflicts are symmetric, and a victim may leave before any pod comes.
+Final counts suffice: conflicts are symmetric, and victims may be evicted before any binding.
 
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """

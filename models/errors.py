@@ -22,7 +22,7 @@ _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")
 
 
 class KubestowError(Exception):
-    """Something the user can put right; its text is one line, and one that can be read."""
+    """An error that the user can fix, with a one-line message."""
 
     exit_code: ClassVar[int] = 2
 
@@ -34,19 +34,19 @@ class KubestowError(Exception):
 
 
 class InputError(KubestowError):
-    """A fault in an input.
+    """An error in an input.
 
     Parameters
     ----------
     file : str
         The file as the user named it, `-` for standard input.
     object : str
-        Kind and key, such as `Pod default/web-0`; empty where the fault is the whole file's.
+        Kind and key, such as `Pod default/web-0`; empty if the error concerns the whole file.
     field : str
-        The field in the API's spelling, such as `spec.containers[0].resources.requests.cpu`; empty where the
-        fault is the whole object's.
+        The API field path, such as `spec.containers[0].resources.requests.cpu`; empty if the error concerns
+        the whole object.
     message : str
-        What is wrong and what would be right.
+        The problem and its remedy.
     """
 
     def __init__(self, file: str, object: str, field: str, message: str) -> None:
@@ -58,14 +58,14 @@ class InputError(KubestowError):
 
 
 class InternalError(Exception):
-    """A bug in kubestow: something that its own rules say cannot happen.
+    """A bug in kubestow: an invariant was violated.
 
     Parameters
     ----------
     message : str
-        What was found.
+        The violated invariant.
     dump : mapping, optional
-        What a developer needs to see it again (JSON values).
+        JSON data to reproduce the error.
     """
 
     exit_code: ClassVar[int] = 70
@@ -85,8 +85,8 @@ def is_interrupt(error: BaseException | None) -> bool:
 
 
 class Unreplayed(KeyboardInterrupt):
-    """Ctrl-C came twice while a plan that was found was put in words and replayed: it is not printed."""
+    """A second Ctrl-C arrived before the plan was built and replayed, so it is not printed."""
 
 
 class BoundContradiction(InternalError):
-    """A tier's bound says that a plan cannot exist, and the plan exists."""
+    """A valid plan is better than a tier's proven bound."""

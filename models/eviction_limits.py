@@ -19,12 +19,12 @@ from .validation.creation.names import label_name
 
 @dataclass(frozen=True)
 class PodSelector:
-    """Pods by their labels, in one namespace or in all.
+    """Selects pods by label, in one namespace or in all.
 
     Attributes
     ----------
     labels : str
-        A selector as kubectl's `-l` takes it; empty for every pod.
+        A selector in the syntax of kubectl's `-l`; empty selects every pod.
     namespace : str
         Empty for all namespaces.
     """
@@ -67,16 +67,16 @@ class PodSelector:
 
 @dataclass(frozen=True)
 class EvictionLimits:
-    """What a round may evict at most; false where there is no limit.
+    """Limits on a round's evictions; falsy if there are none.
 
     Attributes
     ----------
     evictions : int or None
-        Pods that are evicted; those that terminate in the input already do not count.
+        Maximum number of victims, excluding pods that are already terminating.
     violations : int or None
-        Pods that are evicted although a budget of theirs has nothing left.
+        Maximum number of victims that violate a PodDisruptionBudget.
     never : tuple of PodSelector
-        Pods that stay, together with the groups that are evicted whole with them.
+        Protected pods. Groups that would be evicted as a whole with them are protected too.
     """
 
     evictions: int | None = None

@@ -18,18 +18,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class MoveOptions:
-    """Which pods may move beyond the rule, and which may not although the rule lets them.
+    """Overrides of which pods are movable.
 
     Attributes
     ----------
     delete_emptydir_data : bool
-        Whether pods with `emptyDir` volumes move; what is in them is lost.
+        Move pods with `emptyDir` volumes; their data is lost.
     ignore_host_path : bool
-        Whether pods with `hostPath` volumes move; what is in them stays behind.
+        Move pods with `hostPath` volumes; their data stays on the old node.
     ignore_annotations : bool
-        Whether pods move whose annotations ask not to be disrupted.
+        Move pods despite annotations that forbid disruption.
     never_move : tuple of PodSelector
-        Pods that stay.
+        Pods that must not move.
     """
 
     delete_emptydir_data: bool = False
@@ -41,8 +41,8 @@ class MoveOptions:
 class MoveStep(Step):
     """One step: exactly one of mark, leave, bind (with node), cordon, uncordon.
 
-    `mark` and `leave` name v, `bind` names v'; where v' moves once more, its name stands for the pod after
-    it, too. Between `cordon` and `uncordon` no moved pod is bound to a node.
+    `mark` and `leave` name the evicted pod, and `bind` names its replacement. A replacement that moves again
+    keeps its name. No moved pod is bound to a node between `cordon` and `uncordon`.
     """
 
     cordon: str | None = None
@@ -50,10 +50,9 @@ class MoveStep(Step):
 
 
 class Move(PlanModel):
-    """Where a pod goes: `pod` (v) leaves `source`, and `replacement` (v') is bound to `target`.
+    """A move: `pod` is evicted from `source`, and `replacement` is bound to `target`.
 
-    `waits` tells that it is bound only after a node that was drained has come back; `target` may be `source`
-    then.
+    `waits` is true if it is bound only after a drained node is uncordoned; `target` may then equal `source`.
     """
 
     pod: str
@@ -64,7 +63,7 @@ class Move(PlanModel):
 
 
 class Batch(PlanModel):
-    """A longest run of marks and leaves before the next bind, with the binds up to the batch after it.
+    """A maximal run of consecutive evictions, with the bindings that follow it.
 
     The pods of a batch may be evicted at the same time.
     """

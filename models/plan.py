@@ -26,7 +26,7 @@ Sense = Literal["max", "min"]
 class Tier(PlanModel):
     """One tier of the lexicographic objective (docs/model.md), most important first in a plan.
 
-    `bound` holds given the values of the tiers above; it is null where nothing was proven (greedy).
+    `bound` holds given the values of the higher tiers; it is null if none was proven, as for greedy.
     """
 
     name: str
@@ -37,7 +37,7 @@ class Tier(PlanModel):
 
 
 class Step(PlanModel):
-    """One step of the order that is replayed: exactly one of bind (with node), mark, leave, deallocate."""
+    """One step of the plan: exactly one of bind (with node), mark, leave, deallocate."""
 
     bind: str | None = None
     node: str | None = None
@@ -51,14 +51,14 @@ class Step(PlanModel):
 
 
 class Binding(PlanModel):
-    """A pod bound to a node that had room for it while every victim still ran."""
+    """A pod bound to a node that it fits even before any victim is evicted."""
 
     pod: str
     node: str
 
 
 class Nomination(PlanModel):
-    """A pod placed where it would fail were the earlier victims still running; `victims` may be empty."""
+    """A pod that fits its node only after earlier victims are gone; `victims` may be empty."""
 
     pod: str
     node: str
@@ -66,9 +66,9 @@ class Nomination(PlanModel):
 
 
 class Eviction(PlanModel):
-    """A running pod that leaves for `preemptor`.
+    """A running pod that is evicted for `preemptor`.
 
-    `violates` names the budgets that refuse a violating victim, evicted in the order of the plan's steps.
+    `violates` lists the PodDisruptionBudgets that the eviction violates, given the order of the steps.
     """
 
     pod: str
@@ -78,7 +78,7 @@ class Eviction(PlanModel):
 
 
 class Placement(PlanModel):
-    """The domain that a pod group's topology constraint got; `scheduled` counts new members."""
+    """The topology domain assigned to a pod group; `scheduled` counts new members."""
 
     pod_group: str
     key: str
@@ -87,7 +87,7 @@ class Placement(PlanModel):
 
 
 class CompositePlacement(PlanModel):
-    """The domain that a composite pod group's topology constraint got; `scheduled` counts new members."""
+    """The topology domain assigned to a composite pod group; `scheduled` counts new members."""
 
     composite_pod_group: str
     key: str
@@ -96,10 +96,10 @@ class CompositePlacement(PlanModel):
 
 
 class Fallback(PlanModel):
-    """A DoNotSchedule constraint whose criteria all hold for the pod (KEP-3990).
+    """A DoNotSchedule constraint whose fallback criteria all hold for the pod (KEP-3990).
 
-    `applied` is true where only the fallback lets the pod in: its own step breaks `max_skew`, or its node
-    lacks the key; `skew` is that of its step, null where the pod was not placed or has no domain.
+    `applied` is true if the pod needs the fallback: its binding exceeds `max_skew`, or its node lacks the
+    key. `skew` is measured at its binding, and is null if the pod is unscheduled or has no domain.
     """
 
     pod: str
@@ -111,7 +111,7 @@ class Fallback(PlanModel):
 
 
 class Unschedulable(PlanModel):
-    """A pod left out, with kube-scheduler's own words about the end state of the plan."""
+    """An unscheduled pod, with kube-scheduler's message for the plan's final state."""
 
     pod: str
     message: str
@@ -119,13 +119,12 @@ class Unschedulable(PlanModel):
 
 
 class Stats(PlanModel):
-    """How the plan was made and what was checked.
+    """How the plan was computed and verified.
 
-    `admissible` is false only for an outcome of greedy's that wasted an eviction, evicted a pod that it had
-    bound, or part of a group that is evicted whole; `interrupted` says that Ctrl-C ended the work early.
-    `wall_seconds` is what the plan took from when its input was begun to be read until it was replayed,
-    without the start of the program and without writing the answer. `progress` says what the search knew
-    when; it is left out of the document where the search had nothing to find.
+    `admissible` is false only if greedy wasted an eviction, evicted a pod that it had bound, or evicted part
+    of a group that must be evicted as a whole. `interrupted` is true after Ctrl-C. `wall_seconds` covers
+    loading through replay, but not start-up or output. `progress` records incumbents and bounds over time,
+    and is omitted if no search was needed.
     """
 
     wall_seconds: float = 0.0
@@ -145,7 +144,7 @@ class Stats(PlanModel):
 
 
 class Limits(PlanModel):
-    """What the round was allowed to evict: null and an empty list where that was not limited."""
+    """The round's eviction limits; null or an empty list means no limit."""
 
     max_evictions: int | None = None
     max_violations: int | None = None
@@ -163,11 +162,10 @@ class UnmetSoftConstraints(PlanModel):
 
 
 class Plan(DocumentModel):
-    """The answer to one round: see the contract for the meaning of each list.
+    """The result of one scheduling round (docs/output.md).
 
-    `objects` has what carrying the plan out takes beside the steps; plans of earlier releases have none.
-    `limits` is left out of the document where evictions were not limited. Only the plans of a comparison
-    have `unmet_soft_constraints`.
+    `objects` has the data needed to apply the plan, and is absent in plans of earlier releases. `limits` is
+    omitted if evictions were unlimited. Only the plans of a comparison have `unmet_soft_constraints`.
     """
 
     instance: str
@@ -233,7 +231,7 @@ class ComparedTier(PlanModel):
 
 
 class ComparedPod(PlanModel):
-    """A pod that the two schedulers treat differently; null is not placed."""
+    """A pod that the two schedulers place differently; null means unscheduled."""
 
     pod: str
     greedy: str | None
@@ -241,7 +239,7 @@ class ComparedPod(PlanModel):
 
 
 class ReliantPod(PlanModel):
-    """A pod that the optimum places after evictions, and its node without any; null is not placed."""
+    """A pod that the optimum places by preemption, and its node without evictions (null if none)."""
 
     pod: str
     optimal: str
@@ -249,7 +247,7 @@ class ReliantPod(PlanModel):
 
 
 class WithoutEvictions(PlanModel):
-    """The best plan that evicts nobody, and what becomes in it of the pods that evictions place."""
+    """The best plan without evictions, and its outcome for the pods that otherwise preempt."""
 
     plan: Plan
     pods: tuple[ReliantPod, ...]
@@ -293,7 +291,7 @@ PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]
 
 
 class ChangedTier(PlanModel):
-    """One tier of the greedy baseline by the rules of two releases."""
+    """One tier of the greedy baseline under two releases."""
 
     name: str
     sense: Sense
@@ -302,7 +300,7 @@ class ChangedTier(PlanModel):
 
 
 class ChangedPod(PlanModel):
-    """A pod that two releases treat differently; null is not placed."""
+    """A pod that two releases treat differently; null means unscheduled."""
 
     pod: str
     before: str | None

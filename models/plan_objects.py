@@ -23,9 +23,9 @@ class _Touched(PlanModel):
 
 
 class Reservation(PlanModel):
-    """A resource claim that is reserved with a pod's binding.
+    """A ResourceClaim that is reserved when a pod is bound.
 
-    `consumer` is the reference that `status.reservedFor` gets: the pod's, or that of its pod group.
+    `consumer` is the entry added to `status.reservedFor`: the pod or its pod group.
     """
 
     claim: str
@@ -39,13 +39,13 @@ class TouchedPod(_Touched):
     ----------
     pod, uid : str
     budgets : tuple of str
-        The budgets that cover a pod that is evicted, as the eviction API sees them.
+        The PodDisruptionBudgets that the Eviction API applies to the victim.
     refused : bool
-        Whether the eviction API, asked in the order of the plan (`Plan.asked`), refuses its eviction.
+        Whether the Eviction API rejects the eviction, given the plan's order (`Plan.asked`).
     reservations : tuple of Reservation
-        What its binding reserves.
+        The ResourceClaims that its binding reserves.
     volume_claims : tuple of str
-        The claims to volumes that are bound with it.
+        The PersistentVolumeClaims that are bound with it.
     needs_admission : bool
         Whether its gang system has to admit it before it is bound or moved.
     """
@@ -60,18 +60,18 @@ class TouchedPod(_Touched):
 
 
 class TouchedClaim(_Touched):
-    """A resource claim of which the plan changes the status, or whose holder it evicts.
+    """A ResourceClaim whose status the plan changes, or whose consumer it evicts.
 
     Attributes
     ----------
     claim, api_version, uid : str
-        `uid` is empty for a claim that is made for extended resources (`spec`), too.
+        `uid` is also empty for a claim that is created for extended resources (`spec`).
     consumers : tuple of dict
         `status.reservedFor` in the input.
     allocated : bool
-        Whether the claim has devices in the input.
+        Whether the claim is allocated in the input.
     allocation : dict or None
-        The new `status.allocation`; None where the plan allocates nothing.
+        The new `status.allocation`; None if the plan allocates nothing.
     spec : dict or None
         The spec of a claim that does not exist yet.
     request_mappings : tuple of dict
@@ -89,9 +89,9 @@ class TouchedClaim(_Touched):
 
 
 class TouchedVolumeClaim(_Touched):
-    """A PersistentVolumeClaim that is bound with a pod: to a volume, or to one that is made for a node.
+    """A PersistentVolumeClaim that is bound to an existing `volume`, or provisioned for a `node`.
 
-    `reserved` tells that the volume names the claim already; exactly one of `volume` and `node` is set.
+    Exactly one of the two is set. `reserved` is true if the volume already references the claim.
     """
 
     claim: str
@@ -103,7 +103,7 @@ class TouchedVolumeClaim(_Touched):
 
 
 class PlanObjects(_Touched):
-    """Everything that the steps of a plan touch, each once, in the order of the steps."""
+    """The objects that a plan's steps affect, each once, in step order."""
 
     pods: tuple[TouchedPod, ...] = ()
     claims: tuple[TouchedClaim, ...] = ()

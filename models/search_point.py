@@ -6,17 +6,17 @@ from .plan_model import PlanModel
 
 
 class SearchPoint(PlanModel):
-    """A tier from a moment on, until the next point of the same tier.
+    """A tier's incumbent and bound, valid until the tier's next point.
 
     Attributes
     ----------
     seconds : float
-        Since the round's time limit began to run, to the millisecond.
+        Time since the start of the time limit, to the millisecond.
     tier : str
     value : int
-        That of the best plan at the time.
+        The incumbent's value.
     bound : int or None
-        Holds given that plan's values of the tiers above, as `Tier.bound` does; None where none was known.
+        Holds given the incumbent's higher tiers, like `Tier.bound`; None if unknown.
     """
 
     seconds: float

@@ -55,29 +55,29 @@ class Snapshot:
     Attributes
     ----------
     name : str
-        What the output calls the instance (the path as given, or a catalogue name).
+        The instance's name in the output: the path as given, or a catalogue name.
     now : datetime
         The time of the round (UTC): ``--now``, else the newest timestamp in the input, else the epoch.
     kube_version : KubeVersion
-        Whose kube-scheduler is rebuilt.
+        The kube-scheduler release to reproduce.
     release_note : str
         How `kube_version` was detected; empty if it was chosen or is the default.
     limits : EvictionLimits
-        What a round may evict at most, for both schedulers.
+        Eviction limits for both schedulers.
     expanded : frozenset of str
         The keys of the pods that `--expand` created.
     weight_by : str
         What placed pods are weighted by: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
     ignored : mapping
-        Kinds that were read but are not known, with how many objects of each.
+        The number of objects of each unknown kind.
     notes : tuple of str
-        What the reader of the input has to tell: fields that are unknown.
+        Warnings about the input, such as unknown fields.
     asked : tuple of str
-        Keys of pending pods that come before all others: the first tier of the round is whether any of them
-        is placed. Empty in an ordinary round.
+        Keys of pending pods that take precedence: the first tier is whether any of them is placed. Empty in
+        an ordinary round.
     kept : tuple of str
-        Keys of pods that fare no worse: no plan evicts those that run, and how many of the pending ones are
-        placed comes before everything, `asked` too. Empty in an ordinary round.
+        Keys of protected pods: running ones are never evicted, and placing pending ones takes precedence even
+        over `asked`. Empty in an ordinary round.
     original_templates : mapping
         By kind and key, the template that a workload had before `what-if` edited it.
     """

@@ -14,7 +14,7 @@ DeviceState = Literal["free", "taken", "spent"]
 
 
 class SeatedPod(PlanModel):
-    """A pod on a node; `evicted` ones have left it in the round, `placed` ones are new."""
+    """A pod on a node, which this round may have `evicted` or `placed`."""
 
     pod: str
     state: PodState
@@ -22,10 +22,9 @@ class SeatedPod(PlanModel):
 
 
 class SeatedDevice(PlanModel):
-    """A device, and whose claims hold it: pod groups, and pods without a group.
+    """A device, and the pod groups and ungrouped pods whose claims hold it.
 
-    `spent`: nobody holds it, and the counters that it would take are used up. `placed`: it was allocated in
-    this round.
+    `spent`: it is unallocated, but its counters are exhausted. `placed`: this round allocated it.
     """
 
     device: str
@@ -35,7 +34,7 @@ class SeatedDevice(PlanModel):
 
 
 class Amount(PlanModel):
-    """How much of a node's resource is requested, and how much there is; cpu in thousandths."""
+    """The requested and allocatable amounts of a node's resource; CPU in millicores."""
 
     resource: str
     requested: int
@@ -43,7 +42,7 @@ class Amount(PlanModel):
 
 
 class SeatingNode(PlanModel):
-    """A node with its pods, and the devices that only it reaches."""
+    """A node with its pods and node-local devices."""
 
     node: str
     amounts: tuple[Amount, ...]
@@ -52,10 +51,10 @@ class SeatingNode(PlanModel):
 
 
 class SeatingDomain(PlanModel):
-    """The nodes with one value of the key; None: those without the label, or all where there is no key.
+    """The nodes with one value of the key; None means unlabelled nodes, or all if there is no key.
 
-    `within` has the values of other keys that pod groups name, where all the domain's nodes share one;
-    `devices` are reached from several of its nodes and from no other domain.
+    `within` has the values that all these nodes share for the pod groups' other keys. `devices` are
+    accessible from several of its nodes and from no other domain.
     """
 
     domain: str | None
@@ -67,8 +66,8 @@ class SeatingDomain(PlanModel):
 class SeatedGroup(PlanModel):
     """A pod group after the round.
 
-    `placed` of its `waiting` members are new; `standing` counts them and the running ones that stay.
-    `domains` are those of the topology's key in which members stand.
+    `placed` of its `waiting` members are newly scheduled; `standing` adds the surviving running members.
+    `domains` lists the topology domains that contain members.
     """
 
     pod_group: str
@@ -80,9 +79,9 @@ class SeatedGroup(PlanModel):
 
 
 class Topology(PlanModel):
-    """A cluster by the domains of one node label; `key` is None where no label divides it.
+    """A cluster grouped by one node label; `key` is None if no label divides it.
 
-    `devices` are reached from more than one domain.
+    `devices` are accessible from more than one domain.
     """
 
     key: str | None

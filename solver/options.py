@@ -24,12 +24,12 @@ MOST_WORKERS = 10_000
 
 @dataclass(frozen=True, kw_only=True)
 class SolveOptions:
-    """How to search.
+    """Search options.
 
     Attributes
     ----------
     time_limit : float
-        Seconds for the whole round but for reading it: index, greedy, all tiers, replay. Greedy is not cut.
+        Seconds for indexing, greedy, all tiers and the replay, excluding loading. Greedy always finishes.
     workers : int
         Threads of CP-SAT; one worker with a seed makes a repeatable run.
     seed : int
@@ -37,10 +37,10 @@ class SolveOptions:
     prefer : str
         Last tier: none, scores, pack or spread.
     engine : str
-        Where independent parts of a round run: `local` (processes of this machine) or `dask`.
+        Where independent components are solved: `local` processes or `dask`.
     tiers : int or None
-        How many tiers are searched, from the first on; the others get what the plan has and what holds of
-        every plan. None for all.
+        The number of leading tiers to optimise; None for all. The rest get the plan's values and trivial
+        bounds.
     dask : str or None
         Address of a Dask scheduler; None starts a cluster on this machine.
     work_limit : float or None
@@ -48,7 +48,7 @@ class SolveOptions:
     certify : bool
         Whether the plan gets certificates of its bounds (docs/certificates.md).
     limits : EvictionLimits
-        Limits on evictions, in place of the snapshot's own where there are any here.
+        Eviction limits; if set, they replace the snapshot's.
     """
 
     time_limit: float = 60.0
@@ -87,7 +87,7 @@ class SolveOptions:
 
 @dataclass(frozen=True)
 class Progress:
-    """Where the search is: the tier in work, its best value so far and its bound (None: not known yet)."""
+    """Search progress: the current tier, its incumbent value and its bound (None if unknown)."""
 
     tier: str
     sense: str

@@ -7,6 +7,6 @@
         budget("keep", allowed=0, app="web"),
     )
 
-Builders are frozen: every verb returns a new one, so a half-built pod may be kept and varied. Short names of
-keys: `zone`, `region` and `hostname` are the well-known labels, any other key is taken as written.
+Builders are immutable: each method returns a copy, so a partial pod can be reused. `zone`, `region` and
+`hostname` abbreviate the well-known labels; other keys are used as written.
 """

@@ -14,11 +14,11 @@ T = TypeVar("T", bound=KubeObject)
 
 
 def made(model: type[T], document: Document) -> T:
-    """Return the object of a document.
+    """Convert a manifest to an object.
 
     Raises
     ------
     InputError
-        If a field has the wrong type or an unknown value: kind and name, field, what would be right.
+        If a field has the wrong type or an unknown value.
     """
     return read(model, {"kind": model.__name__, **document}, "")

@@ -1,4 +1,4 @@
-"""Budgets, priority classes, groups of pods, namespaces."""
+"""Builders of PodDisruptionBudgets, PriorityClasses, pod groups and namespaces."""
 
 from __future__ import annotations
 

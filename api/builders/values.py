@@ -1,4 +1,4 @@
-"""What builders write: keys of labels, selectors, times."""
+"""Label keys, selectors and timestamps for builders."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 Document: TypeAlias = "dict[str, Any]"
-"""An object as a manifest has it."""
+"""An object in manifest form."""
 
 NOW: Final = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 """The time of every round that is built."""
@@ -26,12 +26,12 @@ PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def key(name: str) -> str:
-    """Spell a short name of a label key out."""
+    """Expand an abbreviated label key."""
     return KEYS.get(name, name)
 
 
 def ago(minutes: float) -> str:
-    """Write a time before the round as the API does."""
+    """Format a time before the round as an API timestamp."""
     return (NOW - timedelta(minutes=minutes)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
@@ -45,7 +45,7 @@ def selector(wanted: Mapping[str, Any] | None) -> Document | None:
 
 
 def at(document: Document, *names: str) -> Document:
-    """Return the part of a document that a path names, made where it is not there yet."""
+    """Return the part of a manifest at a path, creating it if needed."""
     for name in names:
         document = document.setdefault(name, {})
     return document

@@ -1,1 +1,1 @@
-"""The family of devices: which of them serve which claims, as variables and rows."""
+"""The DRA constraint family: variables and constraints that assign devices to claims."""

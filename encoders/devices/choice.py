@@ -1,4 +1,4 @@
-"""Which devices serve a claim: variables and rows of one claim of some pods on one node.
+"""Device assignment for one claim of a pod class on one node.
 
 With `active` pods that have the claim there, for each value v of the attribute that all devices share (one
 part where there is none), each request r, each alternative a of it and each kind of devices κ:
@@ -7,23 +7,23 @@ part where there is none), each request r, each alternative a of it and each kin
     Σ_a taken[v,r,a] = active[v]
     Σ_κ devices[v,r,a,κ] = count(a)·taken[v,r,a]
 
-A kind that lacks the attribute, or has another value of it, gives nothing.  Where a release gives a request
-no two shares of one device,
+A kind that lacks the attribute or has another value is excluded. If the release forbids two shares of one
+device in a request,
 
     devices[v,r,a,κ] <= taken[v,r,a]                             κ shared
 
-which leaves each pod different ones: the shares of each device go round among the pods.
+which suffices because each device's shares can be dealt round-robin to the pods.
 
-A claim of one pod alone (active <= 1) may also want all devices, devices of pairwise different values, and
-several attributes in common:
+A claim of a single pod (active <= 1) may also request all devices, pairwise distinct values, or several
+matching attributes:
 
     Σ_{κ with value w} devices <= active                         distinctAttribute
     devices[r,a,κ] <= count·Σ_{w of κ} has[j,w],  Σ_w has[j,w] <= 1      matchAttribute, constraint j
 
-A kind may have several values (KEP-5491); it gives to each part whose value is among them.
+A kind with several values (KEP-5491) contributes to the part of each value.
 
-A want for all devices takes every device of its own that matches, and each shared one unless that is full
-(`Spared`; `dynamic_resources` says what full is).
+A request for all devices takes every matching exclusive device, and every matching shared device that is not
+full (`Spared`; `sums` defines full).
 
 Source: KEP-4381, KEP-4816, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 """
@@ -61,9 +61,9 @@ class Taken:
 
 @dataclass(frozen=True, eq=False)
 class Spared:
-    """A shared device that a want for all devices can do without, while it is full.
+    """A shared device that a request for all devices may skip while the device is full.
 
-    `pods` is 1 where the want is served, `count` 1 where it has the device.
+    `pods` is 1 if the request is allocated, and `count` is 1 if it gets the device.
     """
 
     want: Want

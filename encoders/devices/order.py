@@ -1,18 +1,18 @@
-"""Claims whose devices depend on the order of steps, beyond what holds in every order.
+"""Claims whose allocation depends on the order of steps.
 
-Devices of their own, capacities and counters suffice in the end or in no order, once victims have left. Other
-claims depend on the allocations at their step:
+Once victims are gone, exclusive devices, capacities and counters suffice either in the final state or in no
+order. These cases depend on the allocations at their own step:
 
-- for all devices, where shared ones count only while they are not full;
-- with `adminAccess`, which takes nothing but needs counters and capacities to be free for a moment, and no
-  device that other claims of the same pod take in the same step;
-- with a selector that fails on a device, or all devices of which one breaks a constraint, which ends a search
-  only if the search reaches it;
-- allocated claims that leaving pods hold, which keep their devices only if a new pod comes first;
-- claims of several pods, where the first one's node decides from where the devices count;
-- pods whose profile has no filter for devices, which others' allocations let pass (`DeviceIndex.follows`).
+- requests for all devices, which include shared devices only while those are not full;
+- `adminAccess`, which consumes nothing but needs free counters and capacity at its step, and cannot use a
+  device that the pod's other claims take in that step;
+- a selector error, or an all-devices request that breaks a constraint, which aborts the allocator only if it
+  reaches that device;
+- allocated claims of victims, which keep their devices only if a new consumer is bound first;
+- shared claims, for which the first pod's node determines the accessible devices;
+- pods whose profile has no device filter, and that pass through others' allocations (`DeviceIndex.follows`).
 
-Where there is such a claim, all classes that need devices are related.
+If any such claim exists, all classes that need devices are related.
 """
 
 from __future__ import annotations

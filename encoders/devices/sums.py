@@ -1,20 +1,20 @@
-"""What all claims of a round take together: devices, capacities of shared devices, counters of partitions.
+"""Capacity constraints over all claims: devices, shared capacity and partition counters.
 
     Σ devices of a kind taken <= devices that are free + devices of holders that are released
     Σ capacity of a shared device taken <= what others leave of it
     Σ counters taken by devices that any claim has <= value
 
-with what `adminAccess` gets left out: it takes nothing from other claims. But a device is only allocated, for
-`adminAccess` too, if enough is left of its counters and capacities at that step:
+`adminAccess` is excluded, because it consumes nothing. But every allocation, including `adminAccess`, needs
+enough counters and capacity at its step:
 
     the pod's own devices + what is held from before and stays held <= value
 
-A request for all devices does without a shared one only while that is full; in the end it then is as well:
+A request for all devices skips a shared device only if it is full, so the final state satisfies:
 
     spared  ->  Σ capacity taken + what was held before > capacity − what the request asks for
 
-Amounts are fractions; a row is multiplied by their common denominator, so it stays exact. What was
-over-committed before only rejects claims that ask for it.
+Amounts are fractions; each row is scaled by their common denominator to stay exact. An overcommitted resource
+rejects only claims that request it.
 
 Source: KEP-4815, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 """

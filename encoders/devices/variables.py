@@ -1,4 +1,4 @@
-"""The variables of devices: what a decoder reads back."""
+"""The device variables that the decoder reads."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False)
 class DeviceVariables:
-    """What a decoder reads back.
+    """The device variables of a model.
 
     Attributes
     ----------
@@ -25,7 +25,7 @@ class DeviceVariables:
     common : dict
         (claim, node) -> (its choice, the literal that it is allocated for the node).
     released : dict
-        Claim -> literal: its devices of the input are given back.
+        Claim -> the literal that its initial allocation is released.
     """
 
     private: dict[tuple[int, int], list[Choice]] = field(default_factory=dict)

@@ -1,1 +1,1 @@
-"""The round stated by domains: which domain takes which pod group."""
+"""A domain-level model that assigns pod groups to topology domains."""

@@ -1,9 +1,8 @@
-"""Pod groups that the model by domains cannot tell apart: it counts them instead of naming each.
+"""Equivalent pod groups, which the domain-level model counts instead of distinguishing.
 
-Groups are of one type if their newcomers ask for the same on the same nodes, as many of them have to come,
-their domains are those of one key, and the CompositePodGroups above them that have a domain to choose are the
-same. Which of a type stands where does not matter then: any two may trade places in any plan, as far as room
-goes. A group with running members, or of pods that look at more than room, is a type by itself.
+Groups have the same type if their pending pods have equal requests, eligible nodes, quorum and topology key,
+and the same ancestors that choose a domain. Swapping two such groups preserves all capacity constraints. A
+group with running members, or with constraints beyond capacity, is its own type.
 """
 
 from __future__ import annotations
@@ -29,18 +28,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class GroupType:
-    """Groups that are alike.
+    """A set of equivalent groups.
 
     Attributes
     ----------
     groups : tuple of Group
-        In the order of their numbers.
+        In index order.
     classes : tuple of PodClass
-        The pending members of the first of them; those of the others are like these, one by one.
+        The first group's pending members, which correspond one to one to those of the others.
     key : str
         The key whose domains they are counted by, empty for the cluster as one domain.
     chooser : Composite or None
-        The nearest CompositePodGroup above them that has a domain to choose.
+        The nearest ancestor CompositePodGroup that chooses a domain.
     """
 
     groups: tuple[Group, ...]

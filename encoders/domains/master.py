@@ -1,9 +1,9 @@
-"""Relaxation of the round to domains: which domain each pod group takes, counted by domain and not by node.
+"""A relaxation that assigns pod groups to domains and aggregates capacity by domain.
 
-For each type t of groups with pending members (`domains.group_types`) and each domain d of its first
-required key (in a tree of groups, without a key of its own, of the nearest one above it; else one domain, the
-cluster), with count[t,d] groups of the type in the domain, stand[t,c] of them among the children of c (of
-none, outside trees), and members[k,d] newcomers of the type's k-th class:
+Let t be a group type with pending members (`domains.group_types`), and d a domain of its first required key
+(or else of its nearest ancestor's key, or else the whole cluster). count[t,d] counts its groups in d,
+stand[t,c] its scheduled groups with parent c (none outside trees), and members[k,d] the placed pods of its
+k-th class:
 
     Σ_d count[t,d] = Σ_c stand[t,c],      stand[t,c] <= groups of the type below c
     members[k,d] <= min(size(k), Σ_{n in d} limit(k,n))·count[t,d]
@@ -17,11 +17,12 @@ and for each domain D, over the domains d within it:
                                                                     for: only whole pods fit a node
     Σ count·members[k,d] <= devices in D that a want, and every narrower want, may have
 
-The rows of trees are those of `domains.tree`. All of it follows from the node by node model (`pod_groups`,
-`composite_pod_groups`, `capacity`, `dynamic_resources`), so its optimum bounds what groups can place, and it
-is small: one variable for a type and a domain. Nothing is lost by counting: the members of a type that are
-in a domain can be divided among its groups there, each with its quorum and no more than it has. Source:
-docs/reference/groups.md.
+`domains.tree` adds the constraints of trees. The node-level model (`pod_groups`, `composite_pod_groups`,
+`capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper bound on placed members,
+with only one variable per type and domain. Counting loses nothing: a type's members in a domain can be
+divided among its groups so that each is between its quorum and its size.
+
+Source: docs/reference/groups.md.
 """
 
 from __future__ import annotations
@@ -54,21 +55,21 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False)
 class DomainMaster:
-    """The model by domains.
+    """The domain-level model.
 
     Attributes
     ----------
     within : bool array (N,)
-        The nodes that it is about.
+        The nodes that it covers.
     types : list of GroupType
     counts : dict
         (type, domain) -> how many of the type are in the domain.
     standing : dict
-        (type, CompositePodGroup above or None) -> how many of the type among its children stand.
+        (type, parent CompositePodGroup or None) -> the number of scheduled groups.
     grouped : dict
-        Priority -> newcomers of groups.
+        Priority -> placed group members.
     single : dict
-        Priority -> most pods outside groups that can be placed at all.
+        Priority -> an upper bound on placed pods outside groups.
     """
 
     problem: Problem

@@ -1,4 +1,4 @@
-"""What a domain has room for: the rows of `domains.master` that bound newcomers by what can be free."""
+"""The capacity constraints of `domains.master`, based on the most that a domain can free."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MOST_SIZES: Final = 12
 
 
 class Newcomers(NamedTuple):
-    """How many of a class come to a domain: `unit` for each of a variable that is at most `upper`."""
+    """Pods of a class placed in a domain: `unit` times a variable that is at most `upper`."""
 
     cls: PodClass
     variable: cp_model.IntVar
@@ -34,7 +34,7 @@ class Newcomers(NamedTuple):
 
 
 class Room:
-    """Adds the rows of domains to a model."""
+    """Adds domain capacity constraints to a model."""
 
     def __init__(self, problem: Problem, model: cp_model.CpModel) -> None:
         self._problem = problem

@@ -1,4 +1,4 @@
-"""Trees of groups by domains: the rows of `domains.master` that tie groups to those above them.
+"""The constraints of `domains.master` that link groups to their ancestors.
 
 For each CompositePodGroup c with M (`minGroupCount`, 1 without a gang), with the literal stands[c], and
 in[c,D] for each domain D of its first required key that it may be in, where there is more than one:
@@ -9,9 +9,8 @@ in[c,D] for each domain D of its first required key that it may be in, where the
     Σ stands[inner children of c] + Σ stand[t,c] >= M·stands[c]
     stand[t,b] <= size·stands[c]                                       for b = c and every b below it
 
-where stand[t,c] counts the groups of type t that stand as children of c; one with enough running members
-stands in any case. No domain takes a group of which running members that nobody may evict are elsewhere.
-Source: KEP-6012.
+where stand[t,c] counts the scheduled children of c of type t; a group with enough running members always
+counts. A group cannot use a domain if it has non-evictable members elsewhere. Source: KEP-6012.
 """
 
 from __future__ import annotations
@@ -43,9 +42,9 @@ class Count(NamedTuple):
 
 
 class Standing(NamedTuple):
-    """How many groups of a type, at most `upper`, stand as children of a CompositePodGroup.
+    """The number of a CompositePodGroup's scheduled children of one type, at most `upper`.
 
-    `staying`: they are among those that stand without newcomers.
+    `staying` is true if they reach their quorum without new pods.
     """
 
     variable: cp_model.IntVar
@@ -54,7 +53,7 @@ class Standing(NamedTuple):
 
 
 class Claim(NamedTuple):
-    """A domain that a CompositePodGroup may be in: it has its room for its pending members, or none of it."""
+    """A candidate domain of a CompositePodGroup, whose capacity its members can use only if it is chosen."""
 
     literal: cp_model.IntVar
     nodes: Bools
@@ -104,12 +103,12 @@ def _domains(problem: Problem, item: Composite, reach: Bools) -> Iterator[Bools]
 
 
 class TreeRows:
-    """Adds the rows of all trees, the groups below them being there already.
+    """Adds the constraints of all trees, after their leaf groups have been added.
 
     Attributes
     ----------
     claims : list of Claim
-        The domains in which the groups of a tree share room.
+        The domains in which a tree's groups share capacity.
     """
 
     def __init__(self, model: cp_model.CpModel, domains: Mapping[int, Sequence[Bools]]) -> None:

@@ -1,1 +1,1 @@
-"""Devices and claims of a round before any model: kinds, and which claims may want what where."""
+"""Preprocessing of devices and claims: device kinds, and the candidates of each claim."""

@@ -1,14 +1,13 @@
-"""Rounds in which it matters which of several like devices a claim gets, and not only how many.
+"""Detect rounds in which equivalent devices are not interchangeable.
 
-Like devices are interchangeable as long as each is one claim's: any way to hand them out is any other one
-with other names. It is not so
+Equivalent devices are symmetric as long as each belongs to one claim. The symmetry breaks with:
 
-- with `adminAccess`: its device may be another claim's as well, and which claim that is affects the order;
-- with an error that a search may meet: a selector that fails on a device, an invalid pool, all devices of
-  which one breaks a constraint. Whether the search meets it depends on which devices before it are in use.
+- `adminAccess`: its device may also belong to another claim, and which one affects the order;
+- allocator errors (a failing selector, an invalid pool, an all-devices request that breaks a constraint):
+  whether the allocator reaches one depends on which earlier devices are in use.
 
-In such rounds each device is a kind of its own and each pod with claims a class of its own, as far as that
-stays small; beyond, no solution without an order is excluded, since other devices could give it one.
+In small rounds, each device then gets its own kind and each pod with claims its own class. In large ones, a
+solution without a valid order is not cut off, because other devices could give it one.
 """
 
 from __future__ import annotations

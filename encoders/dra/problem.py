@@ -1,9 +1,9 @@
 """Devices and claims as the encoders see them.
 
-Devices that no selector, constraint, taint, counter or node can tell apart are one `DeviceKind` and are
-counted. A claim is *private* where exactly one pending pod has it and it is neither allocated nor reserved:
-pods that differ only in private claims with equal requests are one class. All other claims of pending pods
-are *common*: named by several pods, of a pod group, or allocated before the round.
+Devices that no selector, constraint, taint, counter or node distinguishes form a `DeviceKind` and are
+counted. A claim is *private* if exactly one pending pod uses it and it is neither allocated nor reserved;
+pods that differ only in equivalent private claims form one class. Other claims are *common*: shared by
+several pods, owned by a pod group, or already allocated.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ MOST_APART = 64
 
 @dataclass(frozen=True, eq=False)
 class DeviceKind:
-    """Devices that are alike; a shared device is a kind of its own.
+    """Equivalent devices; each shared device is its own kind.
 
     Attributes
     ----------
@@ -47,7 +47,7 @@ class DeviceKind:
     holder : str or None
         The allocated claim that holds them now; None for free ones.
     reach : bool[N] or None
-        Nodes from which they are reached; None for all.
+        The nodes that can access them; None for all.
     """
 
     index: int
@@ -84,13 +84,13 @@ class DeviceProblem:
     private : dict
         Pending pod -> its private claims, in the pod's order.
     common : dict
-        Claim key -> the pending pods that have it and for which devices are chosen or looked at.
+        Claim key -> its pending pods for which devices are allocated or checked.
     blocked : set
         Pending pods that wait for claims that do not exist.
     apart : bool
-        Whether each device is a kind of its own, since it matters which one a claim gets (`identity`).
+        Whether each device is its own kind, because device identity matters (`identity`).
     blurred : bool
-        Whether that matters, and devices are counted all the same.
+        Whether identity matters but devices are still aggregated.
     """
 
     cluster: Cluster

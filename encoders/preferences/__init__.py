@@ -1,4 +1,4 @@
-"""What `--prefer` adds as the last tier: one file a preference, registered here."""
+"""The `--prefer` objectives for the last tier: one module each, registered here."""
 
 from __future__ import annotations
 

@@ -1,9 +1,8 @@
-"""What every plugin looks like.
+"""Base classes of scheduler plugins.
 
-A plugin is made once for each profile and keeps nothing about a cycle.  What it learns about a pod in
-PreFilter or PreScore is a value that the framework hands back to it; what it must know about one node to
-answer while pods are added to it or removed from it (nominated pods, preemption's dry runs) is a *fork* of
-that value.
+A plugin is created once per profile and keeps no cycle state. PreFilter and PreScore return data that the
+framework passes to the other methods. A *fork* is the mutable part of that data for one node, updated as pods
+are added or removed for nominations and preemption dry runs.
 """
 
 from enum import Enum
@@ -22,19 +21,19 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 Verdicts = NDArray[np.uint8]
-"""A plugin's answers over nodes: 0 passes, the others are places in `FilterPlugin.codes`."""
+"""A plugin's verdict for each node: an index into `FilterPlugin.codes`, with 0 for success."""
 
 Nodes = Ints | slice
-"""Some of the nodes by number, or `slice(None)` for all."""
+"""Node indices, or `slice(None)` for all nodes."""
 
 MAX_NODE_SCORE: Final = 100
 
 
 class Scope(Enum):
-    """What a plugin's answer about one node depends on, beside the pod's class and that node's own object.
+    """The state that a plugin's result for a node depends on, besides the pod class and the Node.
 
-    It holds for verdicts and for raw scores; a score may be brought into 0..100 by what other nodes have.
-    Outside CLUSTER, PreFilter and PreScore answer the same whatever nodes they are given.
+    This covers verdicts and raw scores; normalisation may depend on other nodes. Except for CLUSTER,
+    PreFilter and PreScore do not depend on the nodes passed to them.
     """
 
     NODE = 0
@@ -42,7 +41,7 @@ class Scope(Enum):
     PODS = 1
     """The pods of that node."""
     CLUSTER = 2
-    """Pods anywhere, and what they have bound."""
+    """Pods on any node, and their bound resources."""
 
 
 class Plugin:
@@ -55,17 +54,17 @@ class Plugin:
         self.cluster = cluster
 
     def by_load(self, data: Any) -> bool:
-        """Whether an answer is the same for nodes that offer the same, of which the same is taken."""
+        """Whether nodes with equal allocatable and requested resources get the same result."""
         return False
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Judge anew what was learnt from hard taints and cordons of some nodes (int64[K]), in place."""
+        """Update cached results in place after hard taints or cordons of some nodes (int64[K]) change."""
 
 
 class FilterPlugin(Plugin):
     """A plugin that rejects nodes.
 
-    `codes[v]` is what verdict v means; `in_turn` says that judging a node costs enough to leave out those
+    `codes[v]` is the status code of verdict v. Set `in_turn` if the filter is expensive enough to skip nodes
     that an earlier filter rejected.
     """
 
@@ -73,108 +72,108 @@ class FilterPlugin(Plugin):
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE)
 
     def pre_filter(self, state: "State", i: int) -> Any:
-        """Look at the pod and the cluster: None skips the plugin, a `Status` rejects the pod everywhere.
+        """Run PreFilter for pod i: None skips the plugin, and a `Status` rejects the pod on all nodes.
 
-        Anything else is what the other methods get as `data`.
+        Any other result is passed to the other methods as `data`.
         """
         raise NotImplementedError
 
     def is_settled(self, i: int) -> bool:
-        """Whether PreFilter finds the same for all pods of pod i's class wherever pods are."""
+        """Whether PreFilter's result is the same for all pods of pod i's class in every state."""
         return self.scope is Scope.NODE
 
     def possible(self, i: int) -> Bools | None:
-        """Say which nodes pod i may pass on somewhere in a round, wherever pods are; None for all."""
+        """Return the nodes that may accept pod i in some state of the round; None for all."""
         return None
 
     def refuses(self, i: int) -> bool:
-        """Whether PreFilter refuses pod i throughout a round, wherever pods are."""
+        """Whether PreFilter rejects pod i in every state of the round."""
         return False
 
     def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
-        """Judge every node; uint8[N], not to be written to."""
+        """Return every node's verdict; read-only uint8[N]."""
         raise NotImplementedError
 
     def passing(self, data: Any, state: "State", i: int) -> Bools:
-        """Return which nodes pass; bool[N], not to be written to."""
+        """Return which nodes pass; read-only bool[N]."""
         passes: Bools = self.filter_all(data, state, i) == 0
         return passes
 
     def filter_passed(self, data: Any, state: "State", i: int, passed: Bools) -> Verdicts:
-        """Judge the nodes that passed all filters before; what is said of the others does not count."""
+        """Filter the nodes that passed all earlier filters; verdicts of other nodes are ignored."""
         return self.filter_all(data, state, i)
 
     def fork(self, data: Any, state: "State", i: int, n: int) -> Any:
-        """Return what is needed to judge node n alone, apart from everything else."""
+        """Return an independent copy of the state needed to filter node n."""
         raise NotImplementedError
 
     def concerned(self, data: Any) -> Bools | None:
-        """Say which pods can change a verdict by coming to the node or leaving it; bool[P], None for none."""
+        """Return the pods whose addition or removal can change a verdict; bool[P], or None for none."""
         return None
 
     def judge_after(self, data: Any, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts | None:
-        """Judge some nodes after pods have come and gone; None where each must be asked.
+        """Filter nodes in bulk after adding and removing pods; None if each needs its own fork.
 
         Parameters
         ----------
         data
         nodes : int64[K]
         pods, at, by : int64[M]
-            The pods, the place of each one's node among the nodes, and 1 where it comes, -1 where it goes.
+            The pods, each one's position in `nodes`, and 1 to add or -1 to remove it.
 
         Returns
         -------
         uint8[K] or None
-            As `check` finds on forks to which the same was done.
+            The verdicts that `check` would return for forks with the same changes.
         """
         return None
 
     def add(self, fork: Any, j: int) -> None:
-        """Let pod j be on the fork's node too."""
+        """Add pod j to the fork's node."""
 
     def remove(self, fork: Any, j: int) -> None:
-        """Let pod j no longer be on the fork's node."""
+        """Remove pod j from the fork's node."""
 
     def check(self, fork: Any) -> int:
-        """Judge the fork's node: a verdict."""
+        """Return the verdict for the fork's node."""
         raise NotImplementedError
 
     def permits(self, fork: Any) -> int:
-        """Judge the fork's node by the rules alone, whichever way upstream looks: a verdict.
+        """Return the verdict that the rules imply, regardless of upstream's search order.
 
-        It differs from `check` where upstream does not find every answer that its own rules allow.
+        It differs from `check` if upstream's search misses solutions that its rules allow.
         """
         return self.check(fork)
 
     def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
-        """Say why the fork's node got this verdict."""
+        """Return the messages for this verdict on the fork's node."""
         raise NotImplementedError
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Say what pod i lacks on the fork's node, which got this verdict; nothing more than reasons here."""
+        """Return details of what pod i lacks on the fork's node; the default adds nothing to `reasons`."""
         return ()
 
     def status(self, fork: Any, verdict: int) -> Status:
-        """Return the status that stands for a verdict other than 0."""
+        """Return the status of a nonzero verdict."""
         return Status(self.codes[verdict], self.name, self.reasons(fork, verdict))
 
 
 class LocalFilter(FilterPlugin):
-    """A filter that looks at one node and its pods at a time."""
+    """A filter that depends only on one node and its pods."""
 
     scope: ClassVar[Scope] = Scope.PODS
 
     def judge(self, data: Any, state: "State", i: int, nodes: Nodes) -> Verdicts:
-        """Judge some nodes; uint8[len(nodes)]."""
+        """Return the verdicts of some nodes; uint8[len(nodes)]."""
         raise NotImplementedError
 
     def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
+        """Return every node's verdict."""
         return self.judge(data, state, i, slice(None))
 
 
 class StaticFilter(FilterPlugin):
-    """A filter that only looks at the pod's spec and the nodes; its data are the verdicts themselves."""
+    """A filter that depends only on the pod spec and the Nodes; its data is the array of verdicts."""
 
     scope: ClassVar[Scope] = Scope.NODE
 
@@ -183,15 +182,15 @@ class StaticFilter(FilterPlugin):
         self._by_class: dict[int, Verdicts | Status | None] = {}
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
-        """Judge every node for pod i: None skips the plugin, a `Status` rejects the pod everywhere."""
+        """Return every node's verdict for pod i; None skips the plugin, and a `Status` rejects the pod."""
         raise NotImplementedError
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say why node n got this verdict."""
+        """Return the messages for this verdict on node n."""
         raise NotImplementedError
 
     def pre_filter(self, state: "State", i: int) -> Any:
-        """Return the verdicts, made once for each class of pods."""
+        """Return the verdicts, cached by pod class."""
         cls = self.cluster.pods[i].but_claims
         if cls not in self._by_class:
             self._by_class[cls] = self.verdicts(i)
@@ -212,21 +211,21 @@ class StaticFilter(FilterPlugin):
         return verdict
 
     def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
-        """Say why."""
+        """Return the messages for the verdict."""
         _, i, n = fork
         return self.explain(i, n, verdict)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Say what pod i lacks on node n, which got this verdict."""
+        """Return details of what pod i lacks on node n, given its verdict."""
         return ()
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Say what is missing."""
+        """Return details of what the pod lacks."""
         return self.lacking(i, fork[2], verdict)
 
 
 class ScorePlugin(Plugin):
-    """A plugin that ranks the nodes that passed."""
+    """A plugin that ranks feasible nodes."""
 
     @property
     def scores(self) -> bool:
@@ -235,15 +234,15 @@ class ScorePlugin(Plugin):
 
     @property
     def is_relative(self) -> bool:
-        """Whether a node's score depends on which other nodes there are."""
+        """Whether a node's score depends on the other feasible nodes."""
         return self.scope is Scope.CLUSTER or type(self).normalize is not ScorePlugin.normalize
 
     def may_prefer(self, i: int) -> bool:
-        """Whether scores of pods of pod i's class may differ between nodes, somewhere in a round."""
+        """Whether scores for pod i's class may differ between nodes in some state of the round."""
         return True
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> Any:
-        """Look at the pod and the feasible nodes: None skips the plugin, a `Status` ends the cycle."""
+        """Run PreScore on the feasible nodes: None skips the plugin, and a `Status` ends the cycle."""
         return ()
 
     def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
@@ -251,7 +250,7 @@ class ScorePlugin(Plugin):
         raise NotImplementedError
 
     def normalize(self, data: Any, scores: Ints) -> Ints:
-        """Bring raw scores into 0..100."""
+        """Scale raw scores to 0..100."""
         return scores
 
 

@@ -13,7 +13,7 @@ from .rebalance import Protected, Unmovable
 
 
 class ReturnedNode(PlanModel):
-    """A node that is returned, of which group, and what it cost."""
+    """A removed node, with its node group and price."""
 
     node: str
     group: str
@@ -22,10 +22,10 @@ class ReturnedNode(PlanModel):
 
 
 class ConsolidationPlan(PlanModel):
-    """Nodes are bought first, then the steps are taken, then nodes are returned.
+    """A plan that adds nodes, then moves pods, then removes nodes.
 
-    `price` is of what is kept and bought. In `bought`, the pods of each node are those that stand there in
-    the end, replacements by their new names. Only the tiers of the optimum have bounds.
+    `price` covers the kept and new nodes. `bought` lists each new node's final pods, with replacements under
+    their new names. Only the optimum's tiers have bounds.
     """
 
     bought: tuple[BoughtNodes, ...]
@@ -39,11 +39,11 @@ class ConsolidationPlan(PlanModel):
 
 
 class Consolidation(MoveAnswer):
-    """What nodes that stand cost now, and what is left to pay when some are bought and some returned.
+    """The cluster's price before and after adding and removing nodes.
 
-    `heuristic` is one node at a time: deleted, or replaced by a cheaper one. `priced` counts the nodes that
-    stand and have a price, `waiting` are pods that still wait, `changes` is the answer as a file for
-    `kubestow what-if`, null where nothing changes.
+    `heuristic` is the baseline, which deletes or replaces one node at a time. `priced` counts existing nodes
+    with a price. `waiting` lists pods that stay pending. `changes` is the result as a `kubestow what-if`
+    file, or null if nothing changes.
     """
 
     instance: str

@@ -16,7 +16,7 @@ from ..plan_model import DocumentModel, PlanModel
 
 
 class Verdict(PlanModel):
-    """A plugin's rejection: of a node, or of the pod on all of them."""
+    """A plugin's rejection of one node, or of the pod on all nodes."""
 
     plugin: str
     code: str
@@ -31,7 +31,7 @@ class TracedClaim(PlanModel):
 
 
 class TracedCycle(PlanModel):
-    """One pod's turn in the greedy baseline."""
+    """One pod's scheduling cycle in the greedy baseline."""
 
     pod: str
     pre_filter: Verdict | None = None
@@ -75,7 +75,7 @@ class TracedPlacement(PlanModel):
 
 
 class TracedPreemption(PlanModel):
-    """What a pod group's preemption ended with, and how often the group was tried for it."""
+    """The outcome of a pod group's preemption, and the number of trials it took."""
 
     code: str
     message: str | None = None
@@ -83,7 +83,7 @@ class TracedPreemption(PlanModel):
 
 
 class TracedGroup(PlanModel):
-    """One pod group's turn."""
+    """One pod group's scheduling cycle."""
 
     pod_group: str
     pods: list[str]
@@ -97,7 +97,7 @@ class TracedGroup(PlanModel):
 
 
 class Trace(DocumentModel):
-    """`kubestow trace`: one pass over the waiting pods; groups and gated pods where there are pod groups."""
+    """`kubestow trace`: one pass over the pending pods, plus groups and gated pods if there are groups."""
 
     version: int
     cycles: list[TracedCycle]
@@ -113,7 +113,7 @@ class ExplainedVictim(PlanModel):
 
 
 class ExplainedPreemption(PlanModel):
-    """What evictions would do on a node: `reasons` where they do not help, the rest where they do."""
+    """Preemption on one node: `reasons` if it does not help, and the other fields if it does."""
 
     helps: bool
     reasons: list[str] | None = None
@@ -123,7 +123,7 @@ class ExplainedPreemption(PlanModel):
 
 
 class ExplainedRejection(PlanModel):
-    """A filter that rejects a node; each of `missing` says `what` and `text`, and its own numbers beside."""
+    """A filter that rejects a node; each entry of `missing` has `what`, `text` and specific figures."""
 
     plugin: str
     code: str
@@ -132,7 +132,7 @@ class ExplainedRejection(PlanModel):
 
 
 class ExplainedNode(PlanModel):
-    """A node: its scores where it fits, else what rejects it, upstream's own answer first."""
+    """A node's scores if the pod fits, or else its rejections, starting with kube-scheduler's."""
 
     node: str
     fits: bool
@@ -150,10 +150,10 @@ class ExplainedNode(PlanModel):
 
 
 class Explanation(DocumentModel):
-    """`kubestow explain`: why a pod goes where it goes, or nowhere.
+    """`kubestow explain`: why a pod is placed on its node, or stays pending.
 
-    `causes` are what stands behind the message: each has a `kind`, the `nodes` that it is about, `text`, and
-    its own facts.
+    `causes` are the underlying causes of the message. Each has a `kind`, `nodes`, `text` and fields specific
+    to its kind.
     """
 
     instance: str
@@ -180,7 +180,7 @@ class HintVerdict(DocumentModel):
 
 
 class QueueStep(PlanModel):
-    """A step of a script with what the queue holds after it; the script's own fields stand beside."""
+    """A script step, with its original fields and the queue's contents afterwards."""
 
     at: float
     op: str
@@ -199,13 +199,13 @@ class QueueStep(PlanModel):
 
 
 class QueueReplay(DocumentModel):
-    """A script of `kubestow queue` with the queue's state in each step, beside the script's own fields."""
+    """A `kubestow queue` script, with its original fields and the queue's state after each step."""
 
     trace: list[QueueStep]
 
 
 class SimulatedPods(PlanModel):
-    """Pods created without a node, by what became of them."""
+    """Pods created without a node, by outcome."""
 
     created: int
     scheduled: int
@@ -214,7 +214,7 @@ class SimulatedPods(PlanModel):
 
 
 class Waits(PlanModel):
-    """Seconds from creation to binding; null where nothing was scheduled."""
+    """Seconds from creation to binding; null if no pod was scheduled."""
 
     p50: float | None
     p99: float | None
@@ -222,14 +222,14 @@ class Waits(PlanModel):
 
 
 class Attempts(PlanModel):
-    """Cycles, and those of them that placed nothing."""
+    """Numbers of scheduling cycles, in total and without a placement."""
 
     total: int
     wasted: int
 
 
 class HintCounts(PlanModel):
-    """How often a hint was asked about a pod, answered `Queue`, and was run."""
+    """How often a queueing hint was consulted, returned `Queue`, and was actually executed."""
 
     asked: int
     queue: int
@@ -237,7 +237,7 @@ class HintCounts(PlanModel):
 
 
 class SimulatedRun(PlanModel):
-    """One scheduler's run: sums over the whole of it."""
+    """Totals of one scheduler's run."""
 
     seconds: float
     pods: SimulatedPods
@@ -253,7 +253,7 @@ class SimulatedRun(PlanModel):
 
 
 class SimulationSummary(DocumentModel):
-    """`kubestow simulate`: the sums of each scheduler's run."""
+    """`kubestow simulate`: the totals of each scheduler's run."""
 
     scenario: str
     title: str
@@ -263,7 +263,7 @@ class SimulationSummary(DocumentModel):
 
 
 class CheckedClaim(PlanModel):
-    """A claim of a document: `holds` is null where it was not checked."""
+    """A claim that a document makes; `holds` is null if it was not checked."""
 
     claim: str
     holds: bool | None
@@ -271,14 +271,14 @@ class CheckedClaim(PlanModel):
 
 
 class PlanEvidence(PlanModel):
-    """The steps of a plan, and the devices that they allocate: what a check replays."""
+    """A plan's steps and device allocations, which `check` replays."""
 
     steps: list[dict[str, Any]]
     allocations: list[dict[str, Any]]
 
 
 class WithoutRule(PlanEvidence):
-    """What becomes of the pods without a rule; others that are not in the core stand or are lifted, too."""
+    """The outcome without one rule, with the rules outside the core either kept or lifted."""
 
     others: Literal["standing", "lifted"]
     placed: dict[str, str]
@@ -286,7 +286,7 @@ class WithoutRule(PlanEvidence):
 
 
 class CoreRule(PlanModel):
-    """A rule that keeps the pods, as its author wrote it; `counts` are those of a spread constraint."""
+    """A blocking rule as written in the manifest; `counts` applies to spread constraints."""
 
     kind: str
     object: str
@@ -298,7 +298,7 @@ class CoreRule(PlanModel):
 
 
 class WhyProof(PlanModel):
-    """Why no plan places the pods: `nodes` or `domains` with sums, or the solver's word (docs/why.md)."""
+    """Why no plan places the pods: totals by node or domain, or a solver proof (docs/why.md)."""
 
     kind: Literal["counting", "countingByDomain", "search"]
     staying: list[str] | None = None
@@ -308,14 +308,14 @@ class WhyProof(PlanModel):
 
 
 class WhyCore(PlanModel):
-    """Another minimal set of rules that keeps the pods, and its proof."""
+    """Another minimal set of blocking rules, and its proof."""
 
     core: list[CoreRule]
     proof: WhyProof
 
 
 class WhyTier(PlanModel):
-    """The first tier that a place costs: the best plan's value and that of the best one with the pods."""
+    """The first tier that placing the pods worsens: its optimal value, and its best value with them."""
 
     name: str
     sense: Literal["max", "min"]
@@ -328,7 +328,7 @@ class WhyTier(PlanModel):
 
 
 class WhyAnswer(DocumentModel):
-    """`kubestow explain --why`: which fields there are depends on `answer` (docs/why.md)."""
+    """`kubestow explain --why`; the fields present depend on `answer` (docs/why.md)."""
 
     instance: str
     subject: str

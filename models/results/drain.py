@@ -13,7 +13,7 @@ Verdict = Literal["possible", "impossible", "undecided"]
 
 
 class Staying(PlanModel):
-    """A running pod on one of the nodes that may not move; `blocks` says whether it keeps its node."""
+    """An unmovable pod on a drained node; `blocks` is true if it prevents the drain."""
 
     pod: str
     node: str
@@ -23,17 +23,16 @@ class Staying(PlanModel):
 
 
 class Shortage(PlanModel):
-    """A sum that anyone can add up: some pods ask for more of a resource than any nodes that take them have.
+    """A capacity shortfall: pods request more of a resource than their eligible nodes have free.
 
     Attributes
     ----------
     resource : str
-        Its name; `pods` counts places for pods, those that a node has for pods of one kind by its other
-        resources among them.
+        The resource name. `pods` counts pod slots, which other resources may limit for equivalent pods.
     asked, free : int
-        In the units of `kubestow.models.kubernetes.requests`: cpu in thousandths, memory in bytes.
+        CPU in millicores and memory in bytes (`kubestow.models.kubernetes.requests`).
     nodes : tuple of str
-        Those that take the pods, whatever stands there.
+        The nodes eligible for the pods, regardless of current usage.
     """
 
     resource: str
@@ -43,7 +42,7 @@ class Shortage(PlanModel):
 
 
 class Remedy(PlanModel):
-    """A change after which a budget allows a disruption: a field of the budget, or of its pods."""
+    """A change to a PodDisruptionBudget or its pods that makes it allow a disruption."""
 
     field: Literal["maxUnavailable", "minAvailable", "replicas", "healthy"]
     value: int
@@ -51,26 +50,26 @@ class Remedy(PlanModel):
 
 
 class Obstacle(PlanModel):
-    """Why no order exists.
+    """A reason why no drain order exists.
 
     Attributes
     ----------
     kind : str
-        `unmovable`: a pod may not move. `budget`: it allows no disruption, and never will by moves alone.
-        `room`: too many pods do not fit elsewhere. `order`: all orders were tried.
+        `unmovable`: a pod may not move. `budget`: a PodDisruptionBudget allows no disruption, and moves
+        cannot change that. `room`: too many pods fit nowhere else. `order`: all orders were tried.
     pods : tuple of str
     nodes : tuple of str
-        Those that cannot be emptied because of it; in a rolling drain it cannot be the first.
+        The nodes that cannot be emptied, or in a rolling drain cannot be first.
     budget : str or None
-        For room in a rolling drain: the budget that lets no more of the pods wait for their node.
+        For `room` in a rolling drain: the budget that stops more pods from waiting for their node.
     needed : int
-        How many of the pods have to have a place elsewhere.
+        The number of pods that must be placed elsewhere.
     shortage : Shortage or None
-        For room: the sum, where there is one; otherwise the search has proven it.
+        For `room`: the shortfall, if totals show one; otherwise the search proved the obstacle.
     fit : int or None
-        For room without a sum: the most of the pods that fit.
+        For `room` without a shortfall: the maximum number of the pods that fit.
     remedies : tuple of Remedy
-        Single changes that open a budget.
+        Single changes that make the budget allow a disruption.
     """
 
     kind: Literal["unmovable", "budget", "room", "order"]
@@ -99,7 +98,7 @@ class Stranded(PlanModel):
 
 
 class Refused(PlanModel):
-    """A pod whose eviction a budget refuses for good."""
+    """A pod whose eviction a PodDisruptionBudget blocks permanently."""
 
     pod: str
     node: str
@@ -107,21 +106,20 @@ class Refused(PlanModel):
 
 
 class InNameOrder(PlanModel):
-    """What comes of draining by name, with kube-scheduler placing what is evicted as it comes.
+    """The baseline: drain nodes in name order, and let kube-scheduler place each replacement.
 
     Attributes
     ----------
     finished : bool
         Whether all nodes were emptied and every pod that moved runs again.
     emptied : tuple of str
-        Nodes without movable pods in the end, or that came back.
+        Nodes that end without movable pods, or were uncordoned again.
     moves : int
-        Pods that were evicted and run again, each time.
+        Completed moves; a pod counts each time it moves.
     stranded : tuple of Stranded
     refused : tuple of Refused
     blocked : int
-        Pods that may not move, for which a drain is refused before it begins; what else is told here is what
-        would come of it without them.
+        Unmovable pods, which make the drain fail before it starts. The other fields ignore them.
     """
 
     finished: bool
@@ -133,7 +131,7 @@ class InNameOrder(PlanModel):
 
 
 class DrainStats(PlanModel):
-    """How the answer was made: `verified` if the steps were replayed, `interrupted` if Ctrl-C came."""
+    """Run statistics: `verified` if the steps were replayed, `interrupted` after Ctrl-C."""
 
     wall_seconds: float
     verified: bool
@@ -141,32 +139,31 @@ class DrainStats(PlanModel):
 
 
 class Drain(MoveAnswer):
-    """How nodes are emptied.
+    """The result of `kubestow drain`.
 
     Attributes
     ----------
     instance : str
     nodes : tuple of str
-        To be emptied, by name.
+        The names of the nodes to drain.
     rolling : int or None
-        How many are drained at a time, and come back; None where they stay closed, all at once.
+        The number drained at a time and then uncordoned; None if all are drained at once and stay cordoned.
     verdict : str
     moves, waits : int
-        Pods that move, each time; those of them that do not run until a node has come back.
+        The number of moves, and of those that wait for a node to be uncordoned.
     stages : tuple of Stage
-        Empty unless it is possible.
+        Empty unless the drain is possible.
     steps : tuple of MoveStep
-        The same in single steps, which were replayed.
+        The stages as individual, replayed steps.
     staying : tuple of Staying
     obstacles : tuple of Obstacle
-        Empty unless it is impossible.
+        Empty unless the drain is impossible.
     once_open : str or None
-        Where only budgets are in the way: the verdict if each of them allowed one disruption.
+        If only budgets block the drain: the verdict if each allowed one disruption.
     uncordoned : tuple of str
-        Nodes of a rolling drain that are cordoned in the input and come back schedulable like the others;
-        empty unless it is possible.
+        Nodes that are cordoned in the input and that a possible rolling drain leaves schedulable.
     in_name_order : InNameOrder
-        Beside it, what users have today.
+        The baseline for comparison.
     """
 
     instance: str

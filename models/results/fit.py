@@ -9,18 +9,18 @@ from ..plan_model import DocumentModel, PlanModel
 
 
 class FitNode(PlanModel):
-    """A node with the pods of copies that it takes."""
+    """A node and the new pods placed on it."""
 
     node: str
     pods: int
 
 
 class Fitting(PlanModel):
-    """What one scheduler makes of the copies.
+    """One scheduler's result for the copies.
 
-    `bound` is the most copies that any plan places; null where that is not known. `proven` says that `copies`
-    is the bound; for `greedy` neither is claimed. `waiting_scheduled` counts pods of the input that waited
-    and are placed. `next` is why the first copy that is left out is: null where none was.
+    `bound` is an upper bound on the copies, or null if unknown. `proven` is true if `copies` reaches it;
+    greedy claims neither. `waiting_scheduled` counts the input's pending pods that are placed. `next`
+    explains the first copy that does not fit, or is null if all fit.
     """
 
     copies: int
@@ -35,8 +35,8 @@ class Fitting(PlanModel):
 class Fit(DocumentModel):
     """How many copies fit.
 
-    `tried` copies were in the queue; `enough` says that it was asked for no more than these, and all fit.
-    `rejected` is why admission refuses the next copy, if that is what limits the count.
+    `tried` copies were queued. `enough` is true if all requested copies fit. `rejected` is why admission
+    refuses the next copy, if that limits the count.
     """
 
     instance: str

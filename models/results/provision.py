@@ -9,7 +9,7 @@ from ..plan_model import DocumentModel, PlanModel
 
 
 class BoughtNodes(PlanModel):
-    """Nodes of one group in one zone: what one costs, their names, and the pods that were waiting on each."""
+    """New nodes of one group in one zone: unit price, names, and the pending pods placed on each."""
 
     group: str
     zone: str
@@ -20,7 +20,7 @@ class BoughtNodes(PlanModel):
 
 
 class Purchase(PlanModel):
-    """What is bought; `scheduled` counts the pods that waited and are placed then."""
+    """The nodes to buy; `scheduled` counts the pending pods that are then placed."""
 
     bought: tuple[BoughtNodes, ...]
     price: float
@@ -29,9 +29,9 @@ class Purchase(PlanModel):
 
 
 class PurchaseTier(PlanModel):
-    """One goal of a purchase, the most important first.
+    """One tier of the purchase objective, most important first.
 
-    `bound` holds given the values of the tiers above; null where none is known. Prices are in units of money.
+    `bound` holds given the values of the higher tiers, and is null if unknown. Prices are in currency units.
     """
 
     name: str
@@ -42,7 +42,7 @@ class PurchaseTier(PlanModel):
 
 
 class Heuristic(PlanModel):
-    """What an autoscaler would order, by one of its expanders, and what kube-scheduler places on it."""
+    """An autoscaler's scale-up with one expander, and the pods that kube-scheduler then places."""
 
     expander: Literal["least-waste", "price"]
     purchase: Purchase
@@ -59,9 +59,9 @@ class OfferRefusal(PlanModel):
 class Provision(DocumentModel):
     """Which nodes to buy.
 
-    `saved` is how much less the purchase costs than the cheapest heuristic that places as many pods; null
-    where none does. `changes` is the purchase as a file for `kubestow what-if`. `plan` is the round with the
-    new nodes, `daemons` are the DaemonSets' pods on them, `waiting` the pods that still wait.
+    `saved` is the saving over the cheapest heuristic that places as many pods, or null if none does.
+    `changes` is the purchase as a `kubestow what-if` file. `plan` is the round with the new nodes, `daemons`
+    are their DaemonSet pods, and `waiting` lists pods that stay pending.
     """
 
     instance: str

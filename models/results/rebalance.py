@@ -16,7 +16,7 @@ GOALS: tuple[MoveGoal, ...] = ("admit", "free-nodes", "cheapest", "spread", "pac
 
 
 class Unmovable(PlanModel):
-    """A running pod that stays, and why; pods that belong to their node, or are about to go, are left out."""
+    """An unmovable pod and the reason; DaemonSet, static and terminating pods are omitted."""
 
     pod: str
     node: str
@@ -31,11 +31,11 @@ class Protected(PlanModel):
 
 
 class Rebalancing(PlanModel):
-    """Moves in an order in which every step passes.
+    """A valid sequence of moves.
 
-    `tiers` are those of the goal, the most important first, then the moves; only those of the optimum have
-    bounds. `bindings` are pods that waited and are placed, `freed` nodes that the moves empty of all who may
-    move, and `batches` says how many times pods are evicted together before others are bound again.
+    `tiers` lists the goal's tiers, most important first, then the moves; only the optimum has bounds.
+    `bindings` are pending pods that are placed. `freed` are nodes left without movable pods. `batches` counts
+    the groups of simultaneous evictions.
     """
 
     tiers: tuple[Tier, ...]
@@ -52,7 +52,7 @@ class Rebalancing(PlanModel):
 
 
 class FrontPoint(PlanModel):
-    """The best gain with at most so many moves; `moves` is how many it takes."""
+    """The best gain within a move limit; `moves` is the number actually used."""
 
     max_moves: int
     moves: int
@@ -65,10 +65,10 @@ class FrontPoint(PlanModel):
 
 
 class Rebalance(MoveAnswer):
-    """What moves of running pods gain.
+    """The result of `kubestow rebalance`.
 
-    `heuristic` is what users have today, called `rule`: one node at a time for nodes, kube-scheduler without
-    moves for pods that wait. `price_unit` is one unit of the tier `price`; null where nodes have no price.
+    `heuristic` is the baseline named by `rule`: emptying one node at a time, or kube-scheduler without moves
+    for pending pods. `price_unit` is the unit of the tier `price`, or null if nodes have no price.
     """
 
     instance: str

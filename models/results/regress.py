@@ -27,7 +27,7 @@ HOLDS: Final = ("better", "tighter", "equal")
 
 
 class JudgedTier(PlanModel):
-    """One tier, as it is best known and now; null where there is none."""
+    """A tier's best-known and current values; null if absent."""
 
     name: str
     sense: Sense
@@ -38,9 +38,9 @@ class JudgedTier(PlanModel):
 
 
 class JudgedRound(PlanModel):
-    """One scheduler's vector beside the best known one.
+    """One scheduler's tier values, compared with the best-known ones.
 
-    `first_difference` is the first tier whose value is another one; `contradictions` are told in words.
+    `first_difference` is the first tier that differs; `contradictions` are messages.
     """
 
     scheduler: Literal["greedy", "optimal", "given"]
@@ -51,7 +51,7 @@ class JudgedRound(PlanModel):
 
 
 class JudgedInstance(PlanModel):
-    """One instance: whether it could be compared, why not, and both schedulers if it could."""
+    """One instance: both schedulers' results, or the reason why they cannot be compared."""
 
     instance: str
     state: State
@@ -65,9 +65,9 @@ class JudgedInstance(PlanModel):
 
 
 class TimedInstance(PlanModel):
-    """Medians of the processor seconds of this kubestow and of another one, and their ratio.
+    """Median CPU seconds of this version and another, and their ratio.
 
-    The name of the sum over all instances is null. Where one of them failed its seconds are null.
+    The total over all instances has a null name. A version that failed has null seconds.
     """
 
     instance: str | None
@@ -78,7 +78,7 @@ class TimedInstance(PlanModel):
 
 
 class Timing(PlanModel):
-    """Two versions of kubestow, run in turns; `slower` are the instances beyond `max_ratio`."""
+    """Alternating runs of two versions; `slower` lists the instances that exceed `max_ratio`."""
 
     version: str
     other_version: str
@@ -94,7 +94,7 @@ class Timing(PlanModel):
 
 
 class Regression(DocumentModel):
-    """A suite beside the best that is known of it."""
+    """A suite's results, compared with its best-known values."""
 
     suite: str
     version: str

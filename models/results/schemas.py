@@ -30,11 +30,11 @@ class Document:
     Attributes
     ----------
     title : str
-        What it is, in two or three words.
+        The schema's title.
     command : str
         The command that prints it.
     model : type of PlanModel
-        What it is made of.
+        The document's model.
     """
 
     title: str

@@ -27,12 +27,11 @@ class StudiedTier(SparseModel):
 
 
 class StudiedInstance(SparseModel):
-    """One instance: its size, what both schedulers reached, and how long they took.
+    """One instance: its size, and both schedulers' results and times.
 
-    `first_difference` is the first tier in which the schedulers differ; `admissible` is false where the
-    answer is an outcome of greedy's that is no plan, `interrupted` true where Ctrl-C ended the search early.
-    An instance that could not be read or solved has the status ERROR and says why in `error`; its numbers are
-    0.
+    `first_difference` is the first tier in which they differ. `admissible` is false if the result is a greedy
+    outcome that is not a valid plan. `interrupted` is true after Ctrl-C. An instance that could not be read
+    or solved has status ERROR, a message in `error`, and zeros.
     """
 
     instance: str
@@ -71,7 +70,7 @@ class StudiedInstance(SparseModel):
 
 
 class Study(DocumentModel):
-    """All instances, in the order in which they were given; fewer where the study was interrupted."""
+    """All instances in input order, or only the completed ones after an interruption."""
 
     instances: tuple[StudiedInstance, ...]
     interrupted: bool = False

@@ -7,7 +7,7 @@ from ..plan_model import DocumentModel, PlanModel
 
 
 class GreedyShare(PlanModel):
-    """How often greedy's round is the best one (`studies.statistics.shares` has the definition).
+    """How often greedy is optimal (defined in `studies.statistics.shares`).
 
     Attributes
     ----------
@@ -18,9 +18,9 @@ class GreedyShare(PlanModel):
     optimal, behind, unknown : int
         Greedy's plan is proven best; a better one is known; neither.
     inadmissible : int
-        Instances beside those where greedy's outcome is no plan, which is not compared.
+        Instances excluded because greedy's outcome is not a valid plan.
     lowest, highest : float or None
-        The share where none of the unknown is optimal, and where all are; None where n is 0.
+        The optimal share if none, or all, of the unknown instances are optimal; None if n is 0.
     """
 
     variant: str
@@ -41,11 +41,11 @@ class TierGap(PlanModel):
     Attributes
     ----------
     priority : int or None
-        That of the pods that the tier is about; of evictions that of the preemptors.
+        The priority of the tier's pods, or of the preemptors for an eviction tier.
     n : int
         Instances in which the schedulers agree in all tiers above.
     unproven : int
-        Of these, those where the tier or one above it is not proven: the gap is to the best known plan.
+        Instances with this or a higher tier unproven; their gap is to the best-known plan.
     mean, low, high : float
         Mean gap, and the ends of its confidence interval, in the tier's own unit. One sample has no interval.
     largest : int
@@ -66,7 +66,7 @@ class TierGap(PlanModel):
 
 
 class Contest(PlanModel):
-    """Two variants, instance by instance (`studies.statistics.contests`).
+    """A pairwise comparison of two variants (`studies.statistics.contests`).
 
     Attributes
     ----------
@@ -75,9 +75,9 @@ class Contest(PlanModel):
     wins, ties, losses : int
         Of the first variant.
     incomparable : int
-        Instances beside those whose tiers differ.
+        Instances excluded because their tiers differ.
     p : float or None
-        Two-sided, of the sign test; None where no instance is decided.
+        Two-sided p-value of the sign test; None if no instance is decided.
     """
 
     scheduler: str
@@ -92,15 +92,15 @@ class Contest(PlanModel):
 
 
 class SurvivalStep(PlanModel):
-    """A moment at which a proof came.
+    """A step of the time-to-proof curve.
 
     Attributes
     ----------
     seconds : float
     at_risk : int
-        Runs that went on until then without a proof.
+        Runs that were still active and unproven.
     proofs : int
-        Those of them whose proof came then.
+        Runs that were proven at this time.
     unproven : float
         Kaplan-Meier estimate of the share without a proof after this moment.
     """
@@ -119,7 +119,7 @@ class Survival(PlanModel):
     n, proven : int
         Runs of the optimal scheduler, and those with a proof.
     median : float or None
-        Seconds after which at most half are without one; None where it does not come to that.
+        Median seconds to proof; None if it is not reached.
     """
 
     variant: str
@@ -164,7 +164,7 @@ class FailedRun(PlanModel):
 
 
 class StudyReport(DocumentModel):
-    """All statistics of a study's folder.
+    """All statistics of a study folder.
 
     Attributes
     ----------
@@ -173,9 +173,9 @@ class StudyReport(DocumentModel):
     versions : mapping
         Of kubestow, its solver and Python.
     planned, done : int
-        Runs; the statistics are of those that are done.
+        Numbers of runs; the statistics cover completed runs.
     beside : int
-        Runs in the folder that are not part of the study as it is now, and in no statistic.
+        Runs in the folder that are no longer part of the study, and are excluded.
     confidence : float
         Of the intervals.
     resamples, seed : int

@@ -12,20 +12,19 @@ class StudyRow(PlanModel):
     Attributes
     ----------
     run : str
-        The run's id: a hash of all that defines it.
+        The run's ID: a hash of its definition.
     input_hash : str
-        SHA-256 of the instance as it was read or generated; empty where it could not be.
+        SHA-256 of the instance; empty if it could not be read or generated.
     seed : int or None
-        That of the search; None for greedy, which has none.
+        The search seed; None for greedy.
     seconds : float
-        Of the whole run, reading included.
+        Duration of the run, including loading.
     number : int or None
-        The tier's place, most important first.
+        The tier's position, most important first.
     bound : int or None
         Holds given the values of the tiers above; None for greedy.
     tier_seconds : float or None
-        When the tier's value or bound changed last, since the run's time began; None where no search was
-        needed.
+        Seconds until the tier's value or bound last changed; None if no search was needed.
     """
 
     run: str

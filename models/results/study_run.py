@@ -6,17 +6,17 @@ from ..plan_model import DocumentModel
 
 
 class StudySession(DocumentModel):
-    """What became of a study's runs.
+    """The outcome of one invocation of a study.
 
     Attributes
     ----------
     folder : str
     total, before, now : int
-        Runs of the plan; those that were done when this run began; those that it did.
+        Numbers of runs: planned, completed earlier, and completed by this invocation.
     failed : int
-        Of all that are done, those that ended with an error.
+        Completed runs that ended with an error.
     interrupted : bool
-        Whether runs are left.
+        Whether runs remain.
     """
 
     folder: str

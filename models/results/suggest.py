@@ -12,7 +12,7 @@ SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
 
 
 class SuggestedStep(PlanModel):
-    """One step: what sort it is, whose field changes, what changes, and what it costs."""
+    """One step: its kind, the object and field that it changes, and its cost."""
 
     kind: str
     object: str
@@ -21,13 +21,13 @@ class SuggestedStep(PlanModel):
 
 
 class Suggestion(PlanModel):
-    """Steps that help when they are taken together.
+    """A set of steps that together let the pods run.
 
-    `cheapest` says that no set of steps of the menu costs less, or, for an alternative, that none costs less
-    of those that are cheaper in some kind of step than every suggestion before. `proven` says that `placed`
-    is read off a plan that is proven to be a best one of the changed round. `left_out` and `evicted` are
-    those that the best plan before places, or leaves where they run. `changes` is a file of `kubestow
-    what-if`, `kubectl` are lines for a shell. `also_placed` are the similar pods that the plan places too.
+    `cheapest` is true if no helpful set of candidate steps costs less. For an alternative, only sets that are
+    cheaper than every earlier suggestion in some kind of step count. `proven` is true if `placed` comes from
+    a proven optimum of the changed round. `left_out` and `evicted` are pods that the previous best plan
+    placed or kept running. `changes` is a `kubestow what-if` file, and `kubectl` lists shell commands.
+    `also_placed` are similar pods that the plan also places.
     """
 
     cost: int
@@ -43,11 +43,10 @@ class Suggestion(PlanModel):
 
 
 class Suggestions(PlanModel):
-    """The answer for one pod, one group, or one class of pods that are alike.
+    """The suggestions for one pod, group or class of equivalent pods.
 
-    `complete` says that there is no further alternative, or, where there is no suggestion, that nothing in
-    the menu helps. `alike` are other pods of the same class that wait; `menu` counts the steps that there
-    were to choose from, `trials` the sets of them that were tried, `rounds` the rounds solved for that.
+    `complete` is true if no further suggestion exists. `alike` lists other pending pods of the class. `menu`
+    counts candidate steps, `trials` the sets of steps tried, and `rounds` the rounds solved.
     """
 
     subject: str
@@ -63,9 +62,9 @@ class Suggestions(PlanModel):
 
 
 class SuggestDocument(DocumentModel):
-    """All answers.
+    """The result of `kubestow suggest`.
 
-    `status` is that of the best plan of the round as it is, `others_may_wait` what was allowed.
+    `status` refers to the best plan of the unchanged round. `others_may_wait` records that option.
     """
 
     instance: str

@@ -14,7 +14,7 @@ node; or it goes without loss."""
 
 
 class TierValue(PlanModel):
-    """One tier of one round by both schedulers; null where the round has no such tier."""
+    """Both schedulers' values of one tier; null if the round lacks the tier."""
 
     optimal: int
     bound: int | None
@@ -23,7 +23,7 @@ class TierValue(PlanModel):
 
 
 class WhatIfTier(PlanModel):
-    """One tier before and after; null where a round has no pods that the tier is about."""
+    """One tier before and after the changes; null if a round has no pods for it."""
 
     name: str
     sense: Sense
@@ -32,7 +32,7 @@ class WhatIfTier(PlanModel):
 
 
 class WhatIfPod(PlanModel):
-    """A pod with another fate: the node that it is on before and after; null is none."""
+    """A pod whose outcome changes, with its node before and after; null means none."""
 
     pod: str
     before: str | None
@@ -48,7 +48,7 @@ class Round(PlanModel):
 
 
 class MadeAgain(PlanModel):
-    """A pod whose node is gone and that its controller makes again."""
+    """A pod that its controller recreates after its node is lost."""
 
     pod: str
     node: str
@@ -57,8 +57,8 @@ class MadeAgain(PlanModel):
 class WhatIfScenario(PlanModel):
     """One set of changes, and the round after it.
 
-    `changes` is as a file has it. `pods` are those that the optimum treats differently, `greedy_pods` those
-    that greedy does; `first_difference` is the first tier whose optimum differs.
+    `changes` uses the scenario file format. `pods` and `greedy_pods` list the pods whose outcome changes in
+    the optimum and with greedy. `first_difference` is the first tier whose optimum differs.
     """
 
     name: str
@@ -81,7 +81,7 @@ class WhatIfScenario(PlanModel):
 
 
 class WhatIf(DocumentModel):
-    """A round, and what becomes of it; `interrupted` where Ctrl-C came before all scenarios were solved."""
+    """A round and its scenarios; `interrupted` is true if Ctrl-C left some unsolved."""
 
     instance: str
     before: Round

@@ -1,9 +1,9 @@
 """The violating victims of a set of evictions (docs/model.md, "A plan"; KEP-4664).
 
-The victims outside the set must fit every budget; a guarded victim may be in it only if a legal preemptor of
-at least its guard's priority stands on its node. A victim in it costs one violation at its level; a guarded
-one counts at the level of its guard, as a violation and as an eviction (`framework.rules.belonging`). Of all
-sets, the one with the lexicographically least change of the vector of tiers is chosen.
+Victims outside the violating set must fit every budget. A guarded victim may be in the set only if its node
+has a legal preemptor of at least the guard's priority. Each member costs one violation at its level; a
+guarded one counts at its guard's level, as both a violation and an eviction (`framework.rules.belonging`).
+The set with the lexicographically smallest cost is chosen.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ VictimKind = tuple[tuple[int, ...], Price]
 class Charge:
     """One victim: its budgets, the change of the tiers if it violates, and whether it may violate.
 
-    The first change in `price` that is not 0 is an increase: a set is better without a victim than with it.
+    The first nonzero entry of `price` is positive, so removing a victim always improves a set.
     """
 
     pod: int

@@ -1,4 +1,4 @@
-"""What a plan's allocations are as the status of resource claims: what kube-scheduler would write there.
+"""Convert a plan's allocations to the ResourceClaim status that kube-scheduler would write.
 
 Source: resource.k8s.io/v1 (AllocationResult); k8s.io/dynamic-resource-allocation/structured for results and
 configurations; plugins/dynamicresources for the claims of extended resources (KEP-5004).
@@ -34,7 +34,7 @@ class ClaimStatuses:
     Parameters
     ----------
     cluster : Cluster
-        One whose plan allocates something.
+        A cluster whose plan allocates devices.
     """
 
     def __init__(self, cluster: Cluster) -> None:

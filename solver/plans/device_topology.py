@@ -1,4 +1,4 @@
-"""Devices by the nodes that reach them, and their holders in a state."""
+"""Devices grouped by the nodes that can access them, with their holders in a state."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Seats = tuple[SeatedDevice, ...]
 
 
 class DeviceSeats(NamedTuple):
-    """Devices that one node reaches, those of several nodes of a domain, and those of several domains."""
+    """Devices accessible from one node, from several nodes of a domain, and from several domains."""
 
     of_node: Mapping[int, Seats]
     of_domain: Mapping[str | None, Seats]

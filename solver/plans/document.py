@@ -1,4 +1,4 @@
-"""Write an outcome down as a plan: the contract's words, with the reason for each pod left out."""
+"""Build the plan document from an outcome, with a reason for each unscheduled pod."""
 
 from __future__ import annotations
 

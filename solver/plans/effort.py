@@ -1,7 +1,7 @@
-"""How long it will take to put an outcome in words and to replay it, told from a few of its steps.
+"""Estimate the time to build and replay a plan from a sample of its steps.
 
-What the clock shows depends on who else uses the machine. So work is measured in processor time, and
-stretched as much as greedy's run was, which is long enough to tell.
+Wall time depends on machine load. The sample is therefore measured in CPU time and scaled by the wall-to-CPU
+ratio of greedy's run, which is long enough to be representative.
 """
 
 from __future__ import annotations
@@ -51,12 +51,12 @@ _ASKING: Final = 0.01
 
 
 class Spent(NamedTuple):
-    """What some work took.
+    """The duration of some work.
 
     Attributes
     ----------
     clock, processor : float
-        Seconds on the clock and of processor time, the thread's own.
+        Wall time and thread CPU time, in seconds.
     """
 
     clock: float

@@ -1,7 +1,7 @@
-"""What a plan means for a cluster that goes on: who has to leave before its pods can be bound.
+"""The victims that must terminate before each pod of a plan can be bound.
 
-A round is one instant, and a simulation is not: pods take time to terminate. A pod that the round placed and
-evicted again never held anything; whoever it displaced leaves for the pod that displaced it in the end.
+A round is instantaneous, but in a simulation pods take time to terminate. A pod that the round placed and
+then evicted never held capacity, so its victims are attributed to its final preemptor.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Room:
-    """Pods of the input that leave, terminating ones included, by the pod of the round.
+    """The victims of each placed pod, including pods that are already terminating.
 
     Attributes
     ----------
     served : mapping
-        Pod to those that leave for it in the end, whether or not it needs that.
+        Pod -> the victims attributed to it, whether or not it needs their capacity.
     needed : mapping
-        For each pod that cannot be bound before others have left: those that it waits for.
+        Pod -> the victims that must be gone before it is bound, if any.
     """
 
     served: Mapping[str, tuple[str, ...]]

@@ -1,7 +1,7 @@
-"""The tier vector of an outcome: the one place where plans are valued, ours and greedy's alike.
+"""Evaluate the tier vector of an outcome, for every scheduler.
 
-Nothing here knows a solver: the numbers come from the placements, the evictions and the framework's own
-rules. Source: docs/model.md.
+Values come from placements, evictions and the framework's rules, independently of the solver. Source:
+docs/model.md.
 """
 
 from __future__ import annotations
@@ -51,15 +51,15 @@ class TierValue:
 
 @dataclass(frozen=True)
 class ObjectiveVector:
-    """The vector of an outcome, and for each violating victim the budgets that refuse it.
+    """An outcome's tier values, and the budgets that each violating victim violates.
 
     Attributes
     ----------
     guarded : bool
-        False where no violating set respects the guards of KEP-4664 and the limit on violations, or where
-        another limit on evictions is broken: the outcome is no plan.
+        False if the outcome is invalid: no violating set respects the guards (KEP-4664) and the violation
+        limit, or another eviction limit is exceeded.
     in_turn : bool
-        Whether the eviction API, asked in the order of the steps, refuses the violating victims alone.
+        Whether the Eviction API, called in step order, rejects only the violating victims.
     """
 
     tiers: tuple[TierValue, ...]

@@ -1,4 +1,4 @@
-"""A round's decisions in pod and node indices, before they become the words of a plan."""
+"""A round's decisions as pod and node indices, before the plan document is built."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a scheduler decided.
+    """A scheduler's decisions.
 
     Attributes
     ----------
     moves : tuple
         The order of steps.
     placed : mapping
-        Pod -> node for every pod of the round that stands in the end.
+        Pod -> node, for every pending pod that ends up placed.
     nominations : mapping
         Placed pod -> its victims, for the pods that are nominated.
     victims : mapping
-        Running pod that leaves -> its preemptor (None: the preemptor ended elsewhere or nowhere).
+        Victim -> its preemptor, or None if the preemptor ended on another node or unscheduled.
     allocations : mapping
         Claim -> its devices, for the claims that the round allocates.
     admissible : bool
@@ -50,16 +50,16 @@ class Outcome:
 
 @dataclass(frozen=True, eq=False)
 class SolvedRound:
-    """A verified plan and what it was made from.
+    """A verified plan and its underlying data.
 
     Attributes
     ----------
     plan : Plan
     outcome : Outcome
-        What the plan writes down.
+        The decisions that the plan records.
     cluster : Cluster
     end : State
-        The state in which the steps of the plan end, by its replay; it is only read.
+        The final state of the replay; read-only.
     """
 
     plan: Plan

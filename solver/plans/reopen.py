@@ -1,4 +1,4 @@
-"""A plan that a document holds, opened again: replayed on its instance, which gives its end state."""
+"""Replay a stored plan on its instance to recover its final state."""
 
 from __future__ import annotations
 

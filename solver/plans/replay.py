@@ -1,8 +1,8 @@
-"""Replay: every plan goes step by step through the framework's filters before it is printed.
+"""Replay every plan step by step through the framework's filters before it is printed.
 
-Nothing here knows how a plan was made: no encoder, no solver. A plan passes when each binding passes every
-filter at its own step, the evictions follow the rules, the lists say what the steps do, and every tier has
-the value that the one valuation gives. Source: docs/model.md.
+The replay is independent of the encoders and the solver. A plan passes if each binding passes every filter at
+its step, evictions follow the rules, the lists match the steps, and every tier has its recomputed value.
+Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 
 class ReplayFailure(KubestowError):
-    """A plan that does not hold: exit code 1, with the step that fails."""
+    """An invalid plan, reported with the failing step and exit code 1."""
 
     exit_code: ClassVar[int] = 1
 
@@ -106,9 +106,9 @@ class Run(NamedTuple):
     Attributes
     ----------
     end : State
-        The state after the last step that is possible.
+        The state after the last valid step.
     fault : str
-        Why the sequence is not possible with the devices chosen for it; empty where it is.
+        Why the sequence is invalid with its chosen devices; empty if it is valid.
     """
 
     end: State

@@ -1,4 +1,4 @@
-"""A plan seen from the racks: what each domain of a node label holds when the round is done."""
+"""The final state of a plan, grouped by the domains of a node label."""
 
 from __future__ import annotations
 

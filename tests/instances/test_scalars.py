@@ -162,7 +162,7 @@ def test_a_tag_says_what_a_scalar_is(tag, text, value):
     "tag, text", [("int", "x"), ("int", "yes"), ("int", "1.5"), ("float", "x"), ("bool", "1"), ("null", "x")]
 )
 def test_a_tag_that_does_not_fit_is_an_error(tag, text):
-    with pytest.raises(ValueError, match=f"as !!{tag} says"):
+    with pytest.raises(ValueError, match=f"which !!{tag} requires"):
         tagged(f"tag:yaml.org,2002:{tag}", text)
 
 

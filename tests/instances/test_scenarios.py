@@ -50,7 +50,7 @@ CROWD = (
         pytest.param(
             GOOD.replace("nodes:", 'files: [""], nodes:'),
             "cluster.files[0]",
-            "no file",
+            "not a file",
             id="an empty file name",
         ),
         pytest.param(GOOD.replace("1m", "soon"), "duration", "not a duration", id="no time"),
@@ -148,7 +148,7 @@ CROWD = (
             pytest.param(
                 GOOD + f"events: [{{at: 1s, {field}: zz}}]",
                 f"events[0].{field}",
-                "no node has the label topology.kubernetes.io/zone=zz",
+                "no initial or added node has the label topology.kubernetes.io/zone=zz",
                 id=f"an unknown zone in {field}",
             )
             for field in ("zoneDown", "zoneUp")

@@ -29,7 +29,7 @@ def full(name, *victims):
 
 
 NOWHERE = """\
-test: default/p fits nowhere (priority 10, place 1 of 1 in the queue)
+test: default/p fits nowhere (priority 10, position 1 of 1 in the queue)
 0/6 nodes are available: 1 node(s) were unschedulable, 5 Insufficient cpu. no new claims to deallocate, preemption: 0/6
 nodes are available: 1 No preemption victims found for incoming pod, 5 Preemption is not helpful for scheduling.
 
@@ -47,24 +47,25 @@ Rejected nodes, nearest miss first
 """
 
 EVICTIONS = """\
-test: default/p can go to m after evictions: default/c, default/d would go (priority 10, place 1 of 1 in the queue)
+test: default/p can go to m after evictions: default/c, default/d would be evicted (priority 10, position 1 of 1 in the
+queue)
 0/2 nodes are available: 2 Insufficient cpu.
 
 Rejected nodes, nearest miss first
-  nodes   why not                                preemption
-  ─────────────────────────────────────────────────────────────────────────────────────────────────
-  m       NodeResourcesFit: Insufficient cpu     default/c, default/d would go <- chosen
+  nodes   why not                                   preemption
+  ────────────────────────────────────────────────────────────────────────────────────────────────────────────
+  m       NodeResourcesFit: Insufficient cpu        default/c, default/d would be evicted <- chosen
             2 cpu requested, 0 of 2 free: 2 short
-  n       NodeResourcesFit: Insufficient cpu     default/a, default/b would go (1 budget violation)
+  n       NodeResourcesFit: Insufficient cpu        default/a, default/b would be evicted (1 budget violation)
             2 cpu requested, 0 of 2 free: 2 short
 """
 
 FITS = """\
-test: default/p goes to a (priority 10, place 1 of 1 in the queue)
+test: default/p goes to a (priority 10, position 1 of 1 in the queue)
 It fits on 2 of 3 nodes.
 
 Feasible nodes, best first
-  node   score   made of
+  node   score   score breakdown
   ──────────────────────────────────────────────────────────────────────────────────────────────────────────
   a        454   TaintToleration 300, NodeResourcesFit 86, NodeResourcesBalancedAllocation 68   <- goes here
   b        435   TaintToleration 300, NodeResourcesFit 73, NodeResourcesBalancedAllocation 62
@@ -87,7 +88,7 @@ Feasible nodes, best first
 """
 
 PROMISED = """\
-test: default/p fits nowhere (priority 10, place 2 of 2 in the queue)
+test: default/p fits nowhere (priority 10, position 2 of 2 in the queue)
 0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are available: 1
 Insufficient cpu.
 
@@ -100,7 +101,7 @@ Rejected nodes, nearest miss first
 """
 
 GANG = """\
-test: default/p is not placed with its group default/g (priority 0, place 1 of 3 in the queue)
+test: default/p is not placed with its group default/g (priority 0, position 1 of 3 in the queue)
 It fits on 1 of 1 node.
 pod group is unschedulable, waiting for minCount pods from a gang to be scheduled, one or more plugins asked to wait and
 no plugin rejected pod
@@ -122,7 +123,7 @@ no scheduler profile matches the pod's schedulerName 'x'
 """
 
 NO_NODES = """\
-test: default/p fits nowhere (priority 10, place 1 of 1 in the queue)
+test: default/p fits nowhere (priority 10, position 1 of 1 in the queue)
 no nodes available to schedule pods
 """
 

@@ -21,7 +21,7 @@ Rounds
   test        0 of 2           0            0   0 of 2, 0 evicted   scheduled[priority=10]   proven optimal
 
 test
-  note: Pod shop/p: nothing that a round depends on is changed
+  note: Pod shop/p: the change does not affect scheduling
 Nothing changes for any pod.
 
 Tiers, most important first

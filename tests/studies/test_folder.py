@@ -190,7 +190,7 @@ def test_a_worker_that_is_killed_is_a_row_and_the_others_go_on(tmp_path):
         [row] = [row for row in folder.of_plan() if row.status == "ERROR"]
     assert (result.now, result.failed) == (3, 1)
     assert row.run == RUNS[1].id
-    assert "ended with code -9" in row.error
+    assert "exited with code -9" in row.error
 
 
 def _locks(place, answer):

@@ -282,7 +282,7 @@ WRONG = [
     ),
     ("a name of nothing", "{instances: [round]}", "study.yaml: instances[0]: round: no such file or folder"),
     ("a pattern of nothing", "{instances: ['x/*']}", "instances[0]: x/*: nothing matches this pattern"),
-    ("twice the same", "{instances: [rounds, rounds]}", "study.yaml: instances: rounds comes twice"),
+    ("twice the same", "{instances: [rounds, rounds]}", "study.yaml: instances: rounds appears twice"),
     (
         "two origins",
         "{instances: [{path: a, generate: b}]}",
@@ -391,7 +391,7 @@ WRONG = [
         "{instances: [{openb: {nodes: nodes.csv, pods: no.csv}}]}",
         "study.yaml: instances[0].openb.pods: no.csv: no such file",
     ),
-    ("one seed twice", "{instances: [rounds], seeds: [1, 1]}", "seeds must differ"),
+    ("one seed twice", "{instances: [rounds], seeds: [1, 1]}", "seeds must be unique"),
     ("one name twice", "{instances: [rounds], variants: [{name: a}, {name: a}]}", "variant names must"),
     (
         "an unknown release",

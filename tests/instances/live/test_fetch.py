@@ -222,7 +222,7 @@ HOPELESS = [
 def test_the_end_is_one_clear_line(small_pages, monkeypatch, faults, words):
     monkeypatch.setattr(pages, "_BEGINNINGS", 5)
     cluster = bundled()
-    if "forgot" in words:  # every beginning gets a first page
+    if "expired" in words:  # every beginning gets a first page
         faults = [fine, forgotten()] * 5
     cluster.faults[PODS] += faults
     with serving(cluster), pytest.raises(KubestowError, match=words):

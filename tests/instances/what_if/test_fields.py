@@ -169,7 +169,7 @@ def elsewhere(item, namespace):
 
 def test_of_several_namespaces_the_default_one_is_meant_and_without_it_none():
     two = [elsewhere(pod("p"), "a"), elsewhere(pod("p"), "b")]
-    with pytest.raises(KubestowError, match="'pod/p' can be Pod a/p or Pod b/p"):
+    with pytest.raises(KubestowError, match="'pod/p' is ambiguous: Pod a/p or Pod b/p"):
         changed(cluster(*two), set_to("pod/p", "spec.priority", 1))
     after = changed(cluster(*two, elsewhere(pod("p"), "default")), set_to("pod/p", "spec.priority", 1))
     assert [item.priority for item in after.snapshot.pods] == [0, 0, 1]

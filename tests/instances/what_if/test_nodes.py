@@ -159,7 +159,7 @@ def test_a_new_name_is_a_free_one():
         ({"zoneDown": "z"}, "no node has the label topology.kubernetes.io/zone=z; available: a, b"),
         ({"addNodes": "like:n9"}, "there is no Node n9"),
         ({"addNodes": "big"}, "there is no node group 'big'; available: none"),
-        ({"addNodes": "like:n1", "count": 0}, "0 nodes cannot be added"),
+        ({"addNodes": "like:n1", "count": 0}, "cannot add 0 nodes"),
     ],
 )
 def test_what_cannot_be_done_is_told(change, words):

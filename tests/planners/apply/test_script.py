@@ -130,7 +130,7 @@ def test_the_script_of_a_plan(tmp_path):
     assert [[json.loads(w) if w[:1] == "{" and w[1:2] == '"' else w for w in line] for line in lines] == [
         ["check", "check that pod default/v has the planned UID", "default", "pods/v",
          "{.metadata.uid}", v],
-        ["check", "check that pod default/p has the planned UID and waits", "default", "pods/p",
+        ["check", "check that pod default/p has the planned UID and is pending", "default", "pods/p",
          "{.metadata.uid} {.spec.nodeName}", f"{p} "],
         ["patch", "nominate pod default/p to node a", "default", "pods/p", "status", "strategic",
          {"metadata": {"uid": p}, "status": {"nominatedNodeName": "a"}}],

@@ -98,13 +98,13 @@ def test_a_bug_in_a_process_keeps_its_traceback():
 
 def test_a_process_that_vanishes_is_noticed():
     results = dict(Processes(1).run(vanishing_first, None, [1, 2], lambda *_: None))
-    assert "ended with code 3" in str(results[0].error)
+    assert "exited with code 3" in str(results[0].error)
     assert results[1] == 2
 
 
 def test_a_search_does_not_go_on_without_a_part(round_of_three, monkeypatch):
     monkeypatch.setattr("kubestow.solver.decomposition.search.search_part", vanishing)
-    with pytest.raises(InternalError, match="ended with code 3"):
+    with pytest.raises(InternalError, match="exited with code 3"):
         found(round_of_three, replace(OPTIONS, workers=2))
 
 

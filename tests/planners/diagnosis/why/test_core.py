@@ -313,7 +313,7 @@ def test_a_pod_that_another_s_eviction_makes_room_for():
     [
         ("nobody", "there is no pod 'nobody'"),
         ("on-n", "is already on node n"),
-        ("gone", "no pod of PodGroup default/gone waits"),
+        ("gone", "PodGroup default/gone has no pending pods"),
     ],
 )
 def test_who_cannot_be_asked_about(name, message):

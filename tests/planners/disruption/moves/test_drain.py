@@ -291,13 +291,13 @@ TWO = (node("a"), node("b"), node("c"), V)
         pytest.param(None, "", "a is not emptied", id="nothing was done"),
         pytest.param(None, "c0 m l b1", None, id="a drain"),
         pytest.param(
-            None, "m l b1", "takes default/v from a node that is not cordoned", id="a node that is open"
+            None, "m l b1", "evicts default/v from a node that is not cordoned", id="a node that is open"
         ),
         pytest.param(1, "c0 m l b1 u0", "b is not emptied", id="half of a rolling drain"),
         pytest.param(1, "c0 m l b2 u0 c1 u1", None, id="a rolling drain"),
         pytest.param(1, "c0 c1 m l b2 u0 u1", "has more than 1 nodes drained at a time", id="two at a time"),
         pytest.param(2, "c0 c1 m l b2 u0 u1", None, id="two where two may be"),
-        pytest.param(1, "c0 u0 c1 u1", "takes a before it is empty", id="back too early"),
+        pytest.param(1, "c0 u0 c1 u1", "uncordons a before it is empty", id="back too early"),
         pytest.param(1, "c0 m l u0 b0 c1 u1", None, id="a pod waits for its node"),
     ],
 )

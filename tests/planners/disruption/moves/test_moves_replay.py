@@ -54,7 +54,7 @@ BAD = {
     "a pod that may not move": ("mark alone", "step 0 marks default/alone, which may not move: it has no"),
     "a closed node": (
         "cordon b, mark v, leave v, bind v' b",
-        "step 3 binds default/v-moved to b, which takes",
+        "step 3 binds default/v-moved to b, which is not accepting",
     ),
     "opened while open": ("uncordon b", "step 0 uncordons b, which is not cordoned"),
     "unknown pod": ("mark z", "step 0 names an unknown pod or node"),
