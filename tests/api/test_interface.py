@@ -165,5 +165,5 @@ def test_a_study_has_a_row_for_what_cannot_be_read():
 
 
 def test_a_cluster_is_told_in_a_line():
-    assert str(SHOP) == "cluster: 2 nodes, 0 running pods, 4 waiting pods, kube-scheduler 1.36"
+    assert str(SHOP) == "cluster: 2 nodes, 0 running pods, 4 pending pods, kube-scheduler 1.36"
     assert list(SHOP.to_frame()["pod"]) == ["web-0", "web-1", "web-2", "large"]

@@ -28,11 +28,11 @@ def test_a_selector_names_pods(text, holds):
 @pytest.mark.parametrize(
     "text, words",
     [
-        pytest.param("", "it is empty", id="nothing"),
-        pytest.param("  ", "it is empty", id="blanks"),
+        pytest.param("", "selector is empty", id="nothing"),
+        pytest.param("  ", "selector is empty", id="blanks"),
         pytest.param(":app=web", "a namespace must be a DNS label", id="no namespace before the colon"),
         pytest.param("a:b:app=web", "a namespace must be a DNS label", id="two colons"),
-        pytest.param("app=web,", "the end stands where", id="a comma at the end"),
+        pytest.param("app=web,", "found the end but", id="a comma at the end"),
     ],
 )
 def test_what_is_no_selector_is_told(text, words):

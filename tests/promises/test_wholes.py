@@ -289,7 +289,7 @@ def test_an_eviction_in_part_is_the_answer_only_where_it_beats_every_plan():
         pytest.param(
             [*LEAVES["ma"], Step(bind="default/u", node="a")],
             "the plan is not admissible: pod group default/g must be evicted as a whole: "
-            "default/ma leaves and default/mb stays",
+            "default/ma is evicted but default/mb is not",
             id="a part of a group leaves",
         ),
         pytest.param(

@@ -166,8 +166,8 @@ TREE = [
             {},
             ["r0"],
             [
-                "composite pod group default/c must be evicted as a whole: default/r0 leaves and "
-                "default/other stays"
+                "composite pod group default/c must be evicted as a whole: default/r0 is evicted but "
+                "default/other is not"
             ],
             id="one of its groups leaves",
         ),
