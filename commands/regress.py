@@ -108,8 +108,8 @@ def init(
 
     search_of(choices)  # refuses what is no effort before anything is read
     effort = {"timeLimit": choices["time_limit"], "workers": choices["workers"], "seed": choices["seed"]}
-    gates_off = FeatureGates.parse(feature_gates).off
-    file, known_file, document = new_suite(suite, instances, kube_version, gates_off, effort)
+    gates = FeatureGates.parse(feature_gates)
+    file, known_file, document = new_suite(suite, instances, kube_version, gates.off, effort, gates.on)
     made = read_suite(str(file), str(known_file), document)
     rounds = load_rounds(made)
     unread = next((each.error for each in rounds if each.error), None)

@@ -127,7 +127,7 @@ class Cluster:
         self.node_names = tuple(node.name for node in snapshot.nodes)
         self.node_index = {name: n for n, name in enumerate(self.node_names)}
         self.n_nodes = len(self.node_names)
-        self.release = RELEASES[snapshot.kube_version]
+        self.release = RELEASES[snapshot.kube_version].enabling(self.gates.on)
         self.profiles = profiles_of(snapshot.configuration, self.release, self.gates, file=snapshot.name)
         self.namespaces = self._namespaces()
         self._selectors = DefaultSelectors(snapshot)

@@ -211,7 +211,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
         kube-scheduler does not start with such a profile.
     """
     plugins = profile.plugins
-    known = release.plugins
+    known = release.enabling(gates.on).plugins
     sets: dict[str, PluginSet] = {point: getattr(plugins, point) for point in POINTS}
     sets[_MULTI_POINT] = plugins.multi_point
     if plugins.queue_sort.enables(_COSCHEDULING) or plugins.multi_point.enables(_COSCHEDULING):

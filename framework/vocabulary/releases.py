@@ -74,6 +74,8 @@ class Release:
         Whether a pod that preempts evicts groups of disruptionMode `all` whole.
     oversized_unresolvable : bool
         Whether a request above a node's whole allocatable keeps preemption from trying that node.
+    requires_csi_drivers : bool
+        Whether VolumeLimitScaling requires every CSIDriver on the node, not only those that opt in.
     absent : frozenset of str
         Plugins that came later.
     absent_points : mapping
@@ -96,9 +98,15 @@ class Release:
     whole_groups: bool
     image_volumes: ImageVolumes = ImageVolumes.IGNORED
     oversized_unresolvable: bool = True
+    requires_csi_drivers: bool = False
     absent: frozenset[str] = frozenset()
     absent_points: Mapping[str, frozenset[str]] = field(default_factory=dict)
     gates: Mapping[str, bool] = field(default_factory=dict)
+
+    def enabling(self, gates: frozenset[str]) -> Release:
+        """Return the release with alpha gates on, and with the plugins of the same names."""
+        on = gates.intersection(self.gates)
+        return replace(self, absent=self.absent - on, gates={**self.gates, **dict.fromkeys(on, True)})
 
     @property
     def plugins(self) -> dict[str, PluginEntry]:
@@ -221,6 +229,8 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         untolerated_taint=_V1_36.untolerated_taint,
         whole_pools=True,
         empty_offers=False,
+        lost_counters=True,
+        requires_csi_drivers=True,
         absent_points={},
         gates={**_V1_34.gates, **dict.fromkeys(_NEW_IN_1_35, False)},
     ),

@@ -90,7 +90,7 @@ class Attachments:
         self.absent: dict[str, Bools] = {}
         if cluster.gates.enabled("VolumeLimitScaling"):
             for item in snapshot.csi_drivers:
-                if item.spec.prevent_pod_scheduling_if_missing:
+                if item.spec.prevent_pod_scheduling_if_missing or cluster.release.requires_csi_drivers:
                     there = [node is not None and _has(node, item.name) for node in self._nodes]
                     self.absent[item.name] = ~np.array(there, dtype=np.bool_)
                     everywhere = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)

@@ -147,7 +147,7 @@ class _Loader:
             given = FeatureGates.parse(text)
         except KubestowError as error:
             raise section.fault("featureGates", str(error).removeprefix("--feature-gates: ")) from None
-        return FeatureGates(given.off | self._gates.off)
+        return FeatureGates(given.off | self._gates.off, on=given.on | self._gates.on)
 
     def _cluster(self, section: Section, start: datetime | None, gates: FeatureGates) -> Snapshot:
         source = read_cluster(section, self._folder, self._locate)

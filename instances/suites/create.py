@@ -22,6 +22,7 @@ def new_suite(
     kube_version: KubeVersion | None,
     gates_off: Iterable[str],
     effort: Mapping[str, Any],
+    gates_on: Iterable[str] = (),
 ) -> tuple[Path, Path, dict[str, Any]]:
     """Return the file of a new suite, that of what will be known of it, and the document of the former.
 
@@ -46,8 +47,8 @@ def new_suite(
     document: dict[str, Any] = {"kind": KIND}
     if kube_version is not None:
         document["kubeVersion"] = kube_version.value
-    if gates_off:
-        document["featureGates"] = dict.fromkeys(sorted(gates_off), False)
+    if gates := dict.fromkeys(sorted(gates_off), False) | dict.fromkeys(sorted(gates_on), True):
+        document["featureGates"] = gates
     document |= {name: value for name, value in effort.items() if value is not None}
     document["instances"] = [_named(each, path.parent) for each in instances]
     return path, known, document

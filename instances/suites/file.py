@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
 from ...models.inputs.suite import Suite, SuiteInstance
-from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.features import OPT_IN_SINCE, FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.tiers import PREFERENCES
 from .. import catalogue
@@ -113,6 +113,7 @@ def _instance(
         kube_version=version or DEFAULT_KUBE_VERSION,
         detect_release=version is None,
         gates_off=_off(gates),
+        gates_on=tuple(filter(gates.get, OPT_IN_SINCE)),
     )
 
 
@@ -125,6 +126,7 @@ def _bundled(
         source=str(catalogue.path(source)),
         kube_version=version or catalogue.describe(source).kube_version,
         gates_off=_off(gates),
+        gates_on=tuple(filter(gates.get, OPT_IN_SINCE)),
     )
 
 

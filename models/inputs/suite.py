@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ..kubernetes.features import SINCE
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -29,7 +31,7 @@ class SuiteInstance:
         The path of a file or folder, as it can be opened.
     kube_version : KubeVersion
         Whose kube-scheduler is rebuilt.
-    gates_off : tuple of str
+    gates_off, gates_on : tuple of str
         Feature gates that are off, sorted.
     detect_release : bool
         Whether the release of the input replaces `kube_version`.
@@ -40,11 +42,14 @@ class SuiteInstance:
     kube_version: KubeVersion
     gates_off: tuple[str, ...] = ()
     detect_release: bool = False
+    gates_on: tuple[str, ...] = ()
 
     @property
     def gates(self) -> str:
         """The gates as `--feature-gates` spells them."""
-        return ",".join(f"{name}=false" for name in self.gates_off)
+        return ",".join(
+            [f"{name}=false" for name in self.gates_off] + [f"{name}=true" for name in self.gates_on]
+        )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -157,5 +162,6 @@ def rules_of(suite: Suite, instance: SuiteInstance) -> str:
     """Return whose rules a round is solved by, as `KnownInstance.rules` has it."""
     words = [f"kube-scheduler {instance.kube_version.value}"]
     words += [f"{gate}=false" for gate in instance.gates_off]
+    words += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
     words += [f"prefer {suite.prefer}"] if suite.prefer != "none" else []
     return ", ".join(words)

@@ -68,6 +68,16 @@ SINCE: Mapping[str, KubeVersion] = MappingProxyType(
 )
 """Gates that are off in older releases, with the first release in which they apply."""
 
+OPT_IN_SINCE: Mapping[str, KubeVersion] = MappingProxyType(
+    {
+        "InPlacePodLevelResourcesVerticalScaling": KubeVersion.V1_35,
+        "NodeDeclaredFeatures": KubeVersion.V1_35,
+        "VolumeLimitScaling": KubeVersion.V1_35,
+        "StorageCapacityScoring": KubeVersion.V1_33,
+    }
+)
+"""Gates that apply before `SINCE` if they are set to true, with the release of their alpha."""
+
 _FORMER_NAMES = {"EnableWorkloadWithJob": "WorkloadWithJob"}
 
 UNMODELLED_GATES = frozenset(
@@ -92,6 +102,8 @@ class FeatureGates:
     """The `UNMODELLED_GATES` that were set."""
     resize_by_sums: bool = field(default=False, compare=False)
     """Whether a resizing pod holds the largest of its three totals, as from 1.37; set by `known_to`."""
+    on: frozenset[str] = frozenset()
+    """The gates of `OPT_IN_SINCE` that were set to true."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "off", frozenset(_FORMER_NAMES.get(name, name) for name in self.off))
@@ -105,9 +117,9 @@ class FeatureGates:
 
     def known_to(self, version: KubeVersion) -> FeatureGates:
         """Return the gates of a release: what it does not know yet is off."""
-        order = list(KubeVersion)
-        later = {name for name, since in SINCE.items() if order.index(since) > order.index(version)}
-        return FeatureGates(self.off | later, self.unmodelled, version >= KubeVersion.V1_37)
+        first = {**SINCE, **{name: OPT_IN_SINCE[name] for name in self.on}}
+        later = {name for name, since in first.items() if since > version}
+        return FeatureGates(self.off | later, self.unmodelled, version >= KubeVersion.V1_37, self.on)
 
     @classmethod
     def parse(cls, text: str) -> FeatureGates:
@@ -118,7 +130,7 @@ class FeatureGates:
         KubestowError
             For an unknown gate, or a value that is neither true nor false.
         """
-        off: set[str] = set()
+        values: dict[str, bool] = {}
         unmodelled: set[str] = set()
         for part in (p.strip() for p in text.split(",")):
             if not part:
@@ -132,7 +144,6 @@ class FeatureGates:
                 raise KubestowError(f"--feature-gates: unknown gate '{name}'; choose from {known}")
             if not sep or value.lower() not in ("true", "false"):
                 raise KubestowError(f"--feature-gates: {name}={value}: the value must be true or false")
-            off.discard(name)
-            if value.lower() == "false":
-                off.add(name)
-        return cls(frozenset(off - unmodelled), frozenset(unmodelled))
+            values[name] = value.lower() == "true"
+        off = frozenset(name for name, on in values.items() if not on)
+        return cls(off - unmodelled, frozenset(unmodelled), on=frozenset(filter(values.get, OPT_IN_SINCE)))
