@@ -35,7 +35,7 @@ from ...models.kubernetes.kinds import API_GROUPS, CUSTOM_KINDS, KINDS
 from ...models.kubernetes.kube_version import minor_of
 from ...models.kubernetes.kueue import SLICE_LAYERS, SliceLayer
 from ...models.kubernetes.label_selectors import int64
-from ...models.kubernetes.volcano import PREEMPTABLE, RegexMatch
+from ...models.kubernetes.volcano import PREEMPTABLE, PREEMPTABLE_VALUES, RegexMatch
 from . import public
 from .cel import Selector
 
@@ -289,7 +289,9 @@ class Texts:
             return ",".join(self._words.word("name", name) for name in text.split(","))
         if key == DO_NOT_DISRUPT and re.fullmatch(r"([\d.]+(h|m|s|ms))+", text):
             return text
-        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, PREEMPTABLE):
+        if key == PREEMPTABLE:
+            return text if text in PREEMPTABLE_VALUES else "false"
+        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from ...models.errors import InputError
 from ...models.kubernetes.admission import PriorityClasses
-from ...models.kubernetes.annotations import NEEDS_ADMISSION, NON_PREEMPTIBLE
+from ...models.kubernetes.annotations import NEEDS_ADMISSION, NON_PREEMPTIBLE, READ_ANNOTATIONS
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.meta import KubeObject, ObjectMeta
 from ...models.kubernetes.pod import Pod, PodSchedulingGate, PodSchedulingGroup, PodTemplateSpec
@@ -32,9 +32,14 @@ _HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
 
 
 def marked(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
-    """Return the value of the first of these annotations or labels that an object has."""
+    """Return the value of the first of these annotations or labels that an object has.
+
+    A key that snapshots do not keep as an annotation counts only as a label.
+    """
     for key in keys:
-        if value := item.metadata.annotations.get(key) or item.metadata.labels.get(key):
+        if value := (
+            key in READ_ANNOTATIONS and item.metadata.annotations.get(key)
+        ) or item.metadata.labels.get(key):
             return value
     return ""
 

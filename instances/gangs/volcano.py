@@ -3,7 +3,6 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Final
 
 from ...models.kubernetes import volcano
 from ...models.kubernetes.label_selectors import LabelSelector
@@ -12,9 +11,6 @@ from ...models.lifecycle.owners import Owners, owner_key
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .translation import Demand, Translation, grouped, marked
-
-# Unset, or true to Go's ParseBool; any other text protects the pod.
-_PREEMPTABLE: Final = ("", "1", "t", "T", "true", "True", "TRUE")
 
 
 def translate(translation: Translation) -> None:
@@ -34,7 +30,9 @@ def translate(translation: Translation) -> None:
             translation.hold("the input lacks the gang's PodGroup; add podgroups.scheduling.volcano.sh", pods)
             continue
         translation.inherit_priority(pods, spec.priority_class_name)
-        translation.protect(pod for pod in pods if marked(pod, volcano.PREEMPTABLE) not in _PREEMPTABLE)
+        translation.protect(
+            pod for pod in pods if marked(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
+        )
         gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
             gang = _divided(translation, gang, spec, tiers)
@@ -58,6 +56,11 @@ def _specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
             if not started.get(("Job", key)) and job.status.state.phase in ("", "Pending"):
                 queued.append(_demands(job, name))
         translation.create(demand for demands in queued for demand in demands)
+        ordered = {("Job", key) for key, job in jobs.items() if any(t.depends_on for t in job.spec.tasks)}
+        translation.note(
+            "not modelled: dependsOn of Volcano tasks; the tasks of a queued Job start together",
+            (pod for pod in translation.pods if owner_key(pod) in ordered),
+        )
     return specs
 
 

@@ -15,6 +15,8 @@ GROUP_NAMES: Final = ("scheduling.k8s.io/group-name", "scheduling.volcano.sh/gro
 TASK: Final = "volcano.sh/task-spec"
 PARTITION: Final = "volcano.sh/partition-id"
 PREEMPTABLE: Final = "volcano.sh/preemptable"
+PREEMPTABLE_VALUES: Final = ("", "1", "t", "T", "true", "True", "TRUE")
+"""Unset, or true to Go's ParseBool; any other text protects the pod."""
 MIN_MEMBER: Final = "scheduling.volcano.sh/group-min-member"
 
 
@@ -62,6 +64,12 @@ class PartitionPolicy(CustomPart):
     network_topology: NetworkTopology | None = None
 
 
+class TaskDependencies(CustomPart):
+    """Tasks that must be ready before a task's pods are created."""
+
+    name: tuple[str, ...] = ()
+
+
 class VolcanoTask(CustomPart):
     """Identical pods of a Job."""
 
@@ -70,6 +78,7 @@ class VolcanoTask(CustomPart):
     min_available: Count | None = None
     template: PodTemplateSpec
     partition_policy: PartitionPolicy | None = None
+    depends_on: TaskDependencies | None = None
 
 
 class VolcanoJobSpec(CustomPart):
