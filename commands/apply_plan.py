@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Literal
 
 import click
@@ -64,33 +63,14 @@ def apply_plan(
     for a real cluster; `-` is standard input. kubestow itself sends nothing, and the script is a dry run
     unless it is run as `APPLY=1 sh plan.sh` (docs/apply.md).
     """
-    from ..planners.apply.move_reading import moves_in
-    from ..planners.apply.move_script import move_script
-    from ..planners.apply.operations import operations_of
-    from ..planners.apply.reading import plan_in, read_answer
-    from ..planners.apply.requests import requests_of
-    from ..reports.apply import apply_report, operations_report
+    from ..api.applying import steps_of
 
-    file, document = read_answer(plan)
-    if moves := moves_in(file, document, steering or "gates", nodes):
-        if scheduler:
-            raise click.UsageError("--scheduler requires a plan of solve or compare")
-        if printing.output == "script":
-            click.echo(move_script(moves), nl=False)
-        else:
-            operations = operations_of(moves)
-            report = partial(operations_report, moves.instance, operations)
-            printing.emit([operation.document() for operation in operations], report)
+    steps = steps_of(plan, scheduler, steering, nodes)
+    if steps.warning:
+        complain(f"warning: {steps.warning}")
+    if printing.output != "script":
+        printing.emit(steps.documents, steps.report)
         return
-    if steering or nodes:
-        raise click.UsageError("--steering and --node require a drain, rebalance or consolidation answer")
-    found = plan_in(file, document, scheduler)
-    requests = requests_of(found)
-    if printing.output == "script":
-        from ..planners.apply.script import script_of
-
-        if found.placed() and not found.preconditions:
-            complain(f"warning: {file} has no preconditions, so the script checks no node; solve again")
-        click.echo(script_of(found.instance, requests), nl=False)
-        return
-    printing.emit([request.document() for request in requests], partial(apply_report, found, requests))
+    if steps.unchecked:
+        complain(f"warning: {plan} has no preconditions, so the script checks no node; solve again")
+    click.echo(steps.script(), nl=False)

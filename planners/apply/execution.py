@@ -97,6 +97,8 @@ def _cordons_suffice(
 ) -> bool:
     """Whether cordons hold every placed pod back, and the moves pass their replay one at a time."""
     cluster, named = moving.cluster, by_step_name(pods)
+    deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
+    steps = [step for step in steps if step.bind not in deferred]
     for key in filter(None, (step.bind for step in steps)):
         spec = cluster.pods[cluster.pod_index[key]].pod.spec
         escapes = any(tolerates(item, _CORDON, cluster.snapshot.feature_gates) for item in spec.tolerations)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
@@ -12,7 +13,7 @@ from ...models.results.execution import Execution
 from ..check.move_answers import emptied_nodes, move_answer
 from .operations import Moves
 from .ordering import by_step_name
-from .reading import refuse_name, refuse_nodes, refuse_text, refuse_unadmitted
+from .reading import refuse_name, refuse_nodes, refuse_text
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,14 +61,20 @@ def moves_in(
         if steps or emptied_nodes(answer):
             raise InputError(file, "", "execution", "is missing; compute the answer again with this release")
         return Moves(answer.instance, (), _NOTHING)
-    placed = {step.bind for step in steps}
-    refuse_unadmitted(
-        file, (p.pod for p in answer.execution.pods if p.needs_admission and placed & {p.pod, p.replacement})
-    )
+    pods, placed = answer.execution.pods, {step.bind for step in steps}
+    for pod in pods:
+        if pod.needs_admission and pod.node and pod.replacement in placed:
+            why = "only Kueue can assign this pod to another domain; plan again with --never-move"
+            raise InputError(file, f"Pod {pod.pod}", "needsAdmission", why)
+    deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
+    steps = tuple(step for step in steps if step.bind not in deferred)
+    execution = answer.execution.model_copy(update={"pods": tuple(p for p in pods if p.pod not in deferred)})
     if steering == "cordons" and not answer.execution.cordons_suffice:
         why = "is false: pods have to move together, or tolerate cordons; use --steering gates"
         raise InputError(file, "", "execution.cordonsSuffice", why)
-    moves = _renamed(file, Moves(answer.instance, steps, answer.execution, steering), names)
+    moves = _renamed(
+        file, Moves(answer.instance, steps, execution, steering, frozenset(deferred & placed)), names
+    )
     _refuse_objects(file, moves.execution)
     _refuse_steps(file, moves)
     return moves
@@ -85,7 +92,7 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
     steps = tuple(
         s.model_copy(update={"node": names[s.node or ""]}) if s.node in names else s for s in moves.steps
     )
-    return Moves(moves.instance, steps, moves.execution.model_copy(update={"nodes": nodes}), moves.steering)
+    return replace(moves, steps=steps, execution=moves.execution.model_copy(update={"nodes": nodes}))
 
 
 def _refuse_objects(file: str, execution: Execution) -> None:

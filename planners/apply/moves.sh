@@ -233,3 +233,6 @@ maintain() {
   cordoning=1
   set_cordon '"true"' true "$1"
 }
+
+# Kueue or Volcano admits the remaining pods; the step only reports that.
+defer() { :; }

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from .deferred import deferral
 from .ordering import by_step_name, in_creation_order, one_at_a_time, workload_of
 
 if TYPE_CHECKING:
@@ -29,6 +30,7 @@ class Moves:
     steps: tuple[MoveStep, ...]
     execution: Execution
     steering: Steering = "gates"
+    deferred: frozenset[str] = frozenset()
 
 
 class Operation(NamedTuple):
@@ -91,6 +93,8 @@ class _Translation:
         for run, following in zip(runs, [*runs[1:], []], strict=False):
             yield from self._place(run) if run[0].bind else self._vacate(run, following)
         yield from _on_nodes("retire", "verify that {} ended empty, and keep the cordon", emptied)
+        if self._moves.deferred:
+            yield Operation("defer", deferral(self._moves.deferred))
 
     def _on_pod(self, action: str, about: str, pod: InvolvedPod, *more: str) -> Operation:
         return Operation(action, about.format(pod.pod, *more), (self._slots[pod], *more))

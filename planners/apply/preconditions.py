@@ -6,6 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ...models.node_precondition import NodePrecondition
+from .deferred import with_dependants_deferred
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
@@ -17,8 +18,9 @@ if TYPE_CHECKING:
 
 def with_preconditions(plan: Plan, snapshot: Snapshot) -> Plan:
     """Add preconditions to a plan, unless it cannot be applied because its pods have no uids."""
-    if plan.objects is None or not all(pod.uid for pod in plan.objects.pods):
+    if plan.objects is None or not all(pod.uid or pod.needs_admission for pod in plan.objects.pods):
         return plan
+    plan = with_dependants_deferred(plan, snapshot)
     return plan.model_copy(update={"preconditions": preconditions(snapshot, plan.steps)})
 
 

@@ -13,13 +13,14 @@ from ...models.errors import InputError
 from ...models.plan import Plan
 from ...models.plan_model import check_version
 from ...models.validation.creation.names import label_name, subdomain
+from .deferred import deferred_pods
 from .shell import node_facts
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from ...models.node_precondition import NodePrecondition
-    from ...models.plan_objects import PlanObjects
+    from ...models.plan_objects import PlanObjects, TouchedPod
 
 _WANTED = "a plan, as `kubestow solve -o json` prints it"
 _OF_THE_CLUSTER = ("Node", "PersistentVolume")
@@ -97,9 +98,8 @@ def refuse(file: str, plan: Plan) -> None:
         raise InputError(file, "", "objects", old)
     for field, kind, key in _unknown(plan, plan.objects):
         raise InputError(file, f"{kind} {key}", field, "is not among the objects of the plan")
-    placed = {step.bind for step in plan.steps} | {item.pod for item in plan.nominations}
-    refuse_unadmitted(file, (p.pod for p in plan.objects.pods if p.needs_admission and p.pod in placed))
-    for claim in plan.objects.claims:
+    objects = _applied(plan, plan.objects)
+    for claim in objects.claims:
         results = (claim.allocation or {}).get("devices", {}).get("results", ())
         if any(result.get("bindingConditions") for result in results):
             why = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
@@ -107,20 +107,32 @@ def refuse(file: str, plan: Plan) -> None:
         group, _, version = claim.api_version.partition("/")
         if wrong := subdomain(group) or label_name(version):
             raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", wrong)
-    for volume in plan.objects.volume_claims:
+    for volume in objects.volume_claims:
         if (volume.volume is None) == (volume.node is None):
             either = "must have either a volume or a node to provision one for"
             raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", either)
-    for kind, key, uid in _named(plan, plan.objects):
+    for kind, key, uid in _named(plan, objects):
         refuse_name(file, kind, key, uid)
     refuse_nodes(file, plan.preconditions)
 
 
-def refuse_unadmitted(file: str, pods: Iterable[str]) -> None:
-    """Raise InputError if there are pods that only their gang system can place."""
-    for key in pods:
-        why = "only Kueue or Volcano can create, ungate or reassign this pod; plan without its job"
-        raise InputError(file, f"Pod {key}", "needsAdmission", why)
+def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:
+    """Omit the deferred pods, and the claims that only they use: these may not exist yet."""
+
+    def claims(pod: TouchedPod) -> tuple[str, ...]:
+        return (*pod.volume_claims, *(item.claim for item in pod.reservations))
+
+    deferred = deferred_pods(plan)
+    pods = tuple(pod for pod in objects.pods if pod.pod not in deferred)
+    unused = {key for pod in objects.pods if pod.pod in deferred for key in claims(pod)}
+    unused.difference_update((step.deallocate for step in plan.steps), *map(claims, pods))
+    return objects.model_copy(
+        update={
+            "pods": pods,
+            "claims": tuple(item for item in objects.claims if item.claim not in unused),
+            "volume_claims": tuple(item for item in objects.volume_claims if item.claim not in unused),
+        }
+    )
 
 
 def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .claims import Claims
+from .deferred import deferred_pods
 from .forms import awaited, status_patched
 from .places import Place
 from .request import Request
@@ -41,6 +42,7 @@ class _Applied:
     def __init__(self, plan: Plan) -> None:
         assert plan.objects is not None
         self._plan = plan
+        self._deferred = deferred_pods(plan)
         self._pods = {pod.pod: pod for pod in plan.objects.pods}
         self._volumes = {claim.claim: claim for claim in plan.objects.volume_claims}
         self._claims = Claims(plan.objects)
@@ -54,7 +56,8 @@ class _Applied:
     def requests(self) -> Iterator[Request]:
         placed = self._plan.placed()
         for pod in self._pods.values():
-            yield self._checked(pod, waits=pod.pod in placed)
+            if pod.pod not in self._deferred:
+                yield self._checked(pod, waits=pod.pod in placed)
         for node in self._plan.preconditions:
             place = Place.of("nodes", node.node)
             yield Request(
@@ -79,7 +82,7 @@ class _Applied:
             yield from self._left(number, self._pods[step.leave])
         elif step.deallocate is not None:
             yield from self._claims.deallocated(number, step.deallocate)
-        elif step.bind is not None and step.node is not None:
+        elif step.bind is not None and step.node is not None and step.bind not in self._deferred:
             pod = self._pods[step.bind]
             yield from self._nominated(number, pod.pod)
             yield from self._claims.bound(number, pod)
@@ -104,7 +107,7 @@ class _Applied:
     def _nominated(self, number: int, key: str | None) -> Iterator[Request]:
         """Nominate a pod before the first of its victims is evicted, or before it is bound; once."""
         node = self._node_of.pop(key, None) if key is not None else None
-        if key is None or node is None:
+        if key is None or node is None or key in self._deferred:
             return
         place, uid, words = Place.of(_PODS, key), self._pods[key].uid, f"nominate pod {key} to node {node}"
         yield status_patched(number, "nominate", words, place, uid, {"nominatedNodeName": node})

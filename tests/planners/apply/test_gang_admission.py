@@ -1,4 +1,4 @@
-"""Plans that place pods which only a gang system can release are refused."""
+"""Pods that only a gang system can release are left to it."""
 
 import pytest
 from support.ecosystem import HOST, KUEUE, RACK, nodes, obj, pod_set, pods, queue, solve, template, workload
@@ -7,7 +7,9 @@ import kubestow
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import InputError
 from kubestow.planners.apply.move_reading import moves_in
+from kubestow.planners.apply.operations import operations_of
 from kubestow.planners.apply.reading import plan_in
+from kubestow.planners.apply.requests import requests_of
 
 CLUSTER = [*nodes(a1x=1, a2x=1), *queue()]
 WORKLOAD = workload(pod_set(1, required=RACK))
@@ -28,11 +30,35 @@ def member(**spec):
     ],
 )
 def test_created_and_ungated_pods_are_not_bound(gang):
-    with pytest.raises(InputError, match="needsAdmission"):
-        plan_in("plan", solve(CLUSTER + gang).to_dict(), None)
+    assert actions(requests_of(plan_in("plan", solve(CLUSTER + gang).to_dict(), None))) == ["check"]
     answer = kubestow.rebalance(snapshot_of(CLUSTER + gang), "admit", workers=1)
-    with pytest.raises(InputError, match="needsAdmission"):
-        moves_in("plan", answer.to_dict(), "gates", {})
+    assert actions(operations_of(moves_in("plan", answer.to_dict(), "gates", {}))) == ["defer"]
+
+
+def actions(steps):
+    return [step.action for step in steps]
+
+
+@pytest.mark.parametrize("steering", ["gates", "cordons"])
+def test_the_moves_that_free_a_rack_are_applied(steering):
+    answer = kubestow.rebalance("free-a-rack", "admit", workers=1).to_dict()
+    for pod in answer["execution"]["pods"]:
+        pod["uid"] = pod["pod"] if pod["node"] else ""
+    operations = operations_of(moves_in("plan", answer, steering, {}))
+    done = actions(operations)
+    assert done.count("evict") == done.count("nominate") == len(answer["optimal"]["moves"]) > 0
+    assert "until Kueue or Volcano admits the job" in operations[-1].about
+
+
+@pytest.mark.parametrize("relies", [False, True])
+def test_other_pods_are_bound_unless_they_rely_on_a_queued_job(relies):
+    term = {"topologyKey": RACK, "labelSelector": {"matchLabels": {KUEUE + "podset": "main"}}}
+    affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term] * relies}}
+    [other] = pods("other", 1, {}, {}, affinity=affinity)
+    other["metadata"]["uid"] = "1"
+    plan = plan_in("plan", solve([*nodes(a1x=2), *queue(), WORKLOAD, other]).to_dict(), None)
+    assert len(plan.placed()) == 2
+    assert actions(requests_of(plan)).count("bind") == (not relies)
 
 
 def test_a_pod_that_kueue_pinned_is_not_moved():

@@ -1,0 +1,49 @@
+"""Turn a stored answer into the steps that apply it."""
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, NamedTuple
+
+from rich.console import RenderableType
+
+from ..models.errors import KubestowError
+from ..planners.apply.deferred import deferral, deferred_pods
+from ..planners.apply.move_reading import moves_in
+from ..planners.apply.move_script import move_script
+from ..planners.apply.operations import Steering, operations_of
+from ..planners.apply.reading import plan_in, read_answer
+from ..planners.apply.requests import requests_of
+from ..planners.apply.script import script_of
+from ..reports.apply import apply_report, operations_report
+
+
+class Steps(NamedTuple):
+    """The steps of an answer in each output form. `unchecked` means that the script checks no node."""
+
+    documents: list[dict[str, Any]]
+    report: Callable[[], RenderableType]
+    script: Callable[[], str]
+    warning: str = ""
+    unchecked: bool = False
+
+
+def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes: Mapping[str, str]) -> Steps:
+    """Read a plan or a move answer; the arguments are the options of `apply-plan`."""
+    file, document = read_answer(path)
+    if moves := moves_in(file, document, steering or "gates", nodes):
+        if scheduler:
+            raise KubestowError("--scheduler requires a plan of solve or compare")
+        operations = operations_of(moves)
+        report = partial(operations_report, moves.instance, operations)
+        return Steps([item.document() for item in operations], report, partial(move_script, moves))
+    if steering or nodes:
+        raise KubestowError("--steering and --node require a drain, rebalance or consolidation answer")
+    plan = plan_in(file, document, scheduler)
+    requests, deferred = requests_of(plan), deferred_pods(plan)
+    return Steps(
+        [item.document() for item in requests],
+        partial(apply_report, plan, requests),
+        partial(script_of, plan.instance, requests),
+        f"these steps {deferral(deferred)}" if deferred else "",
+        bool(plan.placed()) and not plan.preconditions,
+    )
