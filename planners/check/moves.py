@@ -38,10 +38,8 @@ _NEVER: Final = "never-move"
 
 def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
     """Check a move answer against its input, or against a later snapshot of the cluster."""
-    uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
-    for pod in answer.execution.pods if answer.execution else ():
-        if pod.uid and uids.get(pod.pod, pod.uid) != pod.uid:
-            return [Finding("the pods match the answer", False, f"{pod.pod} was recreated")]
+    if stale := _replaced_pods(snapshot, answer):
+        return [Finding("the pods match the answer", False, stale)]
     if isinstance(answer, Drain):
         return check_drain(snapshot, answer)
     if fault := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
@@ -57,6 +55,21 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
         Finding("fields other than the steps: prices, tiers, moves, heuristic", None, "not examined"),
     ]
+
+
+def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> str:
+    """Describe how the answer's pods have been replaced since, or return an empty string."""
+    uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
+    pods = answer.execution.pods if answer.execution else ()
+    moved = {pod.pod for pod in pods if pod.replacement}
+    gone = moved - uids.keys() | {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
+    if not gone:
+        return ""
+    first = f"{min(gone)} {'was recreated' if min(gone) in uids else 'no longer exists'}"
+    staying = (each.pod for each in answer.staying) if isinstance(answer, Drain) else ()
+    if moved and moved <= gone and not _not_emptied(snapshot, emptied_nodes(answer), (), staying):
+        return f"{first} and no pod is left to move: the plan appears to be applied already"
+    return f"{first}; compute the answer again"
 
 
 def _not_emptied(
