@@ -24,7 +24,7 @@ from .durable import LOCK, locked, sweep, write
 from .parts import Format, decode, encode, require
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ..models.inputs.study_file import StudyFile
     from ..models.results.study_row import StudyRow
@@ -201,6 +201,7 @@ def writing(
         manifest = {
             "layout": _LAYOUT,
             "rows": form,
+            "detectsRelease": detects_release(place),
             "versions": dict(versions),
             "study": study.model_dump(
                 mode="json",
@@ -218,6 +219,12 @@ def writing(
         folder.put_together()
         yield folder
         folder.put_together()
+
+
+def detects_release(path: str | Path) -> bool:
+    """Whether runs without `kubeVersion` detect it. Folders begun before 0.2 keep the default instead."""
+    known = _manifest(Path(path)) if Path(path).is_dir() else None
+    return known is None or bool(known.get("detectsRelease"))
 
 
 def _manifest(path: Path) -> dict[str, Any] | None:
@@ -238,14 +245,10 @@ def _manifest(path: Path) -> dict[str, Any] | None:
 
 
 def _refuse_others(place: Path) -> None:
-    strange = [entry.name for entry in _entries(place) if entry.name not in (LOCK, _RUNS)]
-    strange += [f"{_RUNS}/{entry.name}" for entry in _entries(place / _RUNS)]
+    strange = [entry.name for entry in place.iterdir() if entry.name not in (LOCK, _RUNS)]
+    strange += [f"{_RUNS}/{entry.name}" for entry in (place / _RUNS).iterdir()]
     if strange:
         raise KubestowError(f"{place}: contains {min(strange)} but no study; use a new folder")
-
-
-def _entries(folder: Path) -> Iterable[Path]:
-    return folder.iterdir()
 
 
 def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, versions: Mapping[str, str]) -> None:

@@ -140,6 +140,8 @@ def _run(
         "timeLimit": limit,
         "threads": study.threads,
     }
+    if "kube_version" not in variant.model_fields_set:  # detected, so it need not be the default
+        definition["variant"]["kube_version"] = None
     if variant.weight_by != "pods":  # ids without it are those of earlier releases
         definition["weightBy"] = variant.weight_by
     if external is not None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..solver.api import load_solver
 from .execute import Executed, execute
-from .folder import writing
+from .folder import detects_release, writing
 from .plan import plan_of
 from .reading import read_study
 from .rows import versions
@@ -51,6 +51,9 @@ def run_study(
         For a study that cannot be begun: nothing has been run then.
     """
     file, study = read_study(path)
+    if not detects_release(into):
+        pinned = tuple(v.model_copy(update={"kube_version": v.kube_version}) for v in study.variants)
+        study = study.model_copy(update={"variants": pinned})
     runs = plan_of(study, file)
     with writing(into, study, runs, form, versions(), resume=resume) as folder:
         load_solver()
