@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
 from .arguments import listed, text, whole
@@ -133,13 +133,16 @@ def load(
 
     text("feature_gates", feature_gates)
     version = None if kube_version is None else release(kube_version)
+    path = catalogue.locate(str(source))
     snapshot = load_snapshot(
-        [catalogue.locate(str(source))],
+        [path],
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
         watch=watch,
     )
+    if path != str(source):  # a bundled instance comes from no cluster
+        version = version or snapshot.kube_version
     return _loaded(replace(snapshot, name=str(source)), version, scheduler_profiles)
 
 
@@ -188,12 +191,17 @@ def live(
     return _loaded(snapshot, version, scheduler_profiles)
 
 
+def with_release(snapshot: Snapshot, version: KubeVersion | None) -> Snapshot:
+    """Apply the chosen release, or else note where the release comes from."""
+    if version:
+        return replace(snapshot, kube_version=version, release_note="")
+    return replace(snapshot, release_note=snapshot.release_note or DEFAULT_RELEASE_NOTE)
+
+
 def _loaded(snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None) -> Cluster:
     from ..instances.profiles import with_profiles
 
-    snapshot = with_profiles(snapshot, profiles or {})
-    if version:
-        snapshot = replace(snapshot, kube_version=version, release_note="")
+    snapshot = with_release(with_profiles(snapshot, profiles or {}), version)
     if snapshot.expanded:
         from ..planners.first_attempt import after_first_attempt
 

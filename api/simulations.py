@@ -14,6 +14,7 @@ from ..instances.scenarios.loader import load_scenario
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.features import FeatureGates
+from ..models.plan_model import versioned
 from ..reports.document import as_json
 from ..reports.output_file import OutputFile, output_file
 from ..reports.simulation import SimulationProgress
@@ -23,7 +24,7 @@ from ..simulation.greedy import GreedyScheduler
 from ..simulation.summary import document_of
 from ..solver.failures import collected
 from .arguments import one_of, text
-from .clusters import release
+from .clusters import release, with_release
 from .notes import noted_dict
 from .results import Simulated
 
@@ -81,8 +82,8 @@ def read_scenario(
     text("feature_gates", feature_gates)
     loaded = load_scenario(scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), live)
     snapshot = loaded.snapshot
-    if kube_version is not None:
-        snapshot = replace(snapshot, kube_version=release(kube_version), release_note="")
+    if kube_version is not None or live or name not in scenarios.NAMES:
+        snapshot = with_release(snapshot, None if kube_version is None else release(kube_version))
     notes = _notes_of(replace(loaded, snapshot=snapshot))
     return replace(loaded, snapshot=replace(snapshot, notes=tuple(notes)))
 
@@ -109,7 +110,7 @@ def _run(
 
         run = Simulation(scenario, OptimalScheduler)
     if log is not None:
-        first = {"scheduler": name} if several else {}
+        first = versioned({"scheduler": name} if several else {})
         run.record.sink = lambda entry: log.write(as_json({**first, **entry}, compact=True))
     if not show_progress:
         run.run()

@@ -12,7 +12,7 @@ import click
 from .group import before_a_plan
 from .live import target_of, wants_live
 from .options import Duration, options
-from .voice import is_verbose, news, note, observed, progress_told
+from .voice import is_verbose, news, note, note_with_answer, observed, progress_told
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -372,10 +372,12 @@ def tell_read(snapshot: Snapshot) -> None:
 
 
 def tell(name: str, notes: Iterable[str]) -> None:
-    """Write notes to stderr."""
+    """Write notes to stderr. That of the default release waits for an answer: errors stay one line."""
+    from ..models.kubernetes.kube_version import DEFAULT_RELEASE_NOTE
+
     for words in notes:
         where = "" if words.startswith(f"{name}: ") else f"{name}: "
-        note(f"{where}{words}")
+        (note_with_answer if words == DEFAULT_RELEASE_NOTE else note)(f"{where}{words}")
 
 
 def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:

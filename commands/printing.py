@@ -16,7 +16,7 @@ import click
 from .group import complain
 from .help import shared_option
 from .inputs import tell
-from .voice import news, note, voice_options
+from .voice import flush_notes, news, note, voice_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -129,6 +129,7 @@ class Printing:
         several : bool
             Whether more answers follow.
         """
+        flush_notes()
         if self.output == "name":
             from ..reports.words import shown
 

@@ -30,7 +30,7 @@ from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
 from .study_into import into_options, refuse_stray_options, study_into
-from .voice import news
+from .voice import flush_notes, news
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -150,6 +150,7 @@ def _write(result: Study, printing: Printing) -> None:
     from ..reports.study import study_csv, study_report
 
     if printing.output == "csv":
+        flush_notes()
         click.echo(study_csv(result), nl=False)
     else:
         wide = printing.output == "wide"

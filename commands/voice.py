@@ -75,6 +75,19 @@ def _said(flag: str) -> bool:
     return ctx is not None and bool(ctx.meta.get(flag))
 
 
+def note_with_answer(words: str) -> None:
+    """Keep a note until `flush_notes`."""
+    if ctx := click.get_current_context(silent=True):
+        ctx.meta.setdefault("kubestow.notes", {})[words] = None
+
+
+def flush_notes() -> None:
+    """Write the notes that waited for an answer."""
+    if ctx := click.get_current_context(silent=True):
+        for words in ctx.meta.pop("kubestow.notes", ()):
+            note(words)
+
+
 def note(words: str) -> None:
     """Write a note to stderr, unless notes are not wanted."""
     news(f"note: {words}")

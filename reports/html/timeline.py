@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import orjson
 
 from ...models.errors import InputError
+from ...models.plan_model import check_version
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -102,6 +103,7 @@ def _entries(name: str, content: bytes) -> Iterator[tuple[int, Mapping[str, Any]
             raise InputError(
                 name, f"line {number}", "", "not an event from kubestow simulate --log"
             ) from None
+        check_version(name, entry)
         yield number, entry
 
 
