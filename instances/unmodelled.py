@@ -6,6 +6,8 @@ from typing import Final
 
 from ..models.kubernetes.annotations import UNMODELLED_MARKS
 from ..models.kubernetes.config import KubeSchedulerConfiguration, KubeSchedulerProfile
+from ..models.kubernetes.kube_version import KubeVersion
+from ..models.kubernetes.pod import Pod
 from ..models.snapshot import Snapshot
 
 _POLICIES: Final = frozenset(
@@ -78,8 +80,27 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     )
     for key, number in sorted(marks.items()):
         yield affecting(f"not modelled: {key}", number)
+    if snapshot.kube_version >= KubeVersion.V1_37 and (number := _beside_gated(snapshot, pods)):
+        yield affecting("not modelled: from 1.37, one gated member keeps its whole group pending", number)
     for gate in sorted(snapshot.feature_gates.unmodelled):
         yield affecting(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)
+
+
+def _beside_gated(snapshot: Snapshot, pods: Collection[Pod]) -> int:
+    """Count the ungated pending pods whose group, or tree of one Workload, has a gated member."""
+    units = {
+        item.key: (item.namespace, ref.workload_name)
+        if (ref := item.spec.workload_ref) and item.spec.parent_composite_pod_group_name
+        else item.key
+        for item in snapshot.pod_groups
+        if not item.spec.translated_from
+    }
+    members = Counter(
+        (units.get(f"{pod.namespace}/{group.pod_group_name}"), bool(pod.spec.scheduling_gates))
+        for pod in pods
+        if (group := pod.spec.scheduling_group) and not pod.spec.node_name
+    )
+    return sum(members[unit, False] for unit, gated in members if unit and gated)
 
 
 def _group_settings(profile: KubeSchedulerProfile) -> Iterator[str]:

@@ -159,6 +159,7 @@ _ROLES: Final = {
     "NetworkTopology": "highestTierName=name",
     "SubGroupPolicy": "name=name matchLabelKeys=key",
     "VolcanoGroupSpec": "minTaskMember=named priorityClassName=priority",
+    "TaskDependencies": "name=name",
     "VolcanoTask": "name=name",
     "VolcanoJobSpec": "schedulerName=scheduler priorityClassName=priority",
     "VolcanoJobState": "phase=enum",

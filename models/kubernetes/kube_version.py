@@ -40,7 +40,10 @@ class KubeVersion(StrEnum):
 
 
 DEFAULT_KUBE_VERSION = KubeVersion.V1_36
-DEFAULT_RELEASE_NOTE = f"using kube-scheduler {DEFAULT_KUBE_VERSION}, as the input names no release; override with --kube-version"
+DEFAULT_RELEASE_NOTE = (
+    f"using kube-scheduler {DEFAULT_KUBE_VERSION}, as the input names no release; "
+    "override with --kube-version"
+)
 
 
 def minor_of(version: str) -> int | None:

@@ -41,7 +41,7 @@ def actions(steps):
 
 @pytest.mark.parametrize("steering", ["gates", "cordons"])
 def test_the_moves_that_free_a_rack_are_applied(steering):
-    answer = kubestow.rebalance("free-a-rack", "admit", workers=1).to_dict()
+    answer = kubestow.rebalance("kueue-free-a-rack", "admit", workers=1).to_dict()
     for pod in answer["execution"]["pods"]:
         pod["uid"] = pod["pod"] if pod["node"] else ""
     operations = operations_of(moves_in("plan", answer, steering, {}))
