@@ -10,7 +10,7 @@ from collections import Counter
 from hashlib import sha256
 from typing import Any
 
-from ..models.kubernetes.annotations import COMPLETION_INDEX
+from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
@@ -58,6 +58,7 @@ class Controllers:
         self._rejected: dict[Key, None] = {}
         self._evicted: Counter[Key] = Counter()
         self._failed: set[Key] = set()
+        self._admitted: set[Key] = set()
         disruptions.on_eviction = self._count_eviction
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, *_KINDS)
@@ -248,7 +249,9 @@ class Controllers:
         active = self._offspring.active(item)
         parallelism = 1 if spec.parallelism is None else spec.parallelism
         done = self._succeeded[key]
-        if spec.suspend or key in self._failed:
+        if spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
+            self._admitted.add(key)  # Kueue resumes it
+        if (spec.suspend and key not in self._admitted) or key in self._failed:
             wanted = 0
         elif spec.completions is None and spec.parallelism is not None:
             wanted = len(active) if done else parallelism
@@ -273,6 +276,12 @@ class Controllers:
             self._disruptions.delete(pod)
 
     # -- pods ------------------------------------------------------------
+
+    def with_status(self, job: Job) -> Job:
+        """Return a Job with the number of its pods that have succeeded in this run."""
+        if not (done := self._succeeded[job.kind, job.key]):
+            return job
+        return job.model_copy(update={"status": job.status.model_copy(update={"succeeded": done})})
 
     def scale(self, kind: str, key: str, replicas: int) -> None:
         """Set a workload's replicas, or a Job's parallelism."""

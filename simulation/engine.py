@@ -18,6 +18,7 @@ from ..models.inputs.scenario import (
     Stock,
     Zone,
 )
+from ..models.kubernetes.custom import CustomResource
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
@@ -31,6 +32,7 @@ from .daemons import Daemons
 from .disruptions import Disruptions
 from .drains import Drains
 from .effects import Effects
+from .gangs import TranslatedGangs
 from .greedy import GreedyScheduler
 from .kubelet import Kubelet
 from .pod_groups import PodGroups
@@ -63,6 +65,7 @@ class Simulation:
         self.world = World(scenario)
         self.disruptions = Disruptions(self.world)
         self._controllers = Controllers(self.world, self.disruptions, PodGroups(self.world))
+        self._gangs = TranslatedGangs(self.world, self._controllers, self.disruptions)
         daemons = Daemons(self.world, self.disruptions)
         self._kubelet = Kubelet(self.world, self.disruptions)
         self._drains = Drains(self.world, self.disruptions)
@@ -118,6 +121,7 @@ class Simulation:
     def _begin(self) -> None:
         world = self.world
         world.start()
+        self._gangs.start()
         if self._autoscaler is not None:
             self._autoscaler.start()
         for event in self.scenario.events:
@@ -152,6 +156,9 @@ class Simulation:
                 start_arrivals(world, action, random.Random(self.scenario.seed + action.seed))
 
     def _put(self, item: KubeObject) -> None:
+        if isinstance(item, CustomResource):
+            self._gangs.put(item)
+            return
         old = self.world.objects.get(type(item), item.key)
         if isinstance(item, Pod) and isinstance(old, Pod):
             # A user's change replaces the spec; what others have added since stays.
@@ -174,7 +181,8 @@ class Simulation:
         model = KINDS[kind]
         found = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None
         if found is None:
-            self.world.record.write("Skipped", what=f"delete {kind} {key}: not found")
+            if not self._gangs.delete(kind, key):
+                self.world.record.write("Skipped", what=f"delete {kind} {key}: not found")
         elif isinstance(found, Pod):
             self.disruptions.delete(found)
         elif isinstance(found, Node):

@@ -25,6 +25,7 @@ from ..models.kubernetes.scheduling import (
     Workload,
     WorkloadTemplateReference,
 )
+from ..models.lifecycle.gang_marks import has_gang_marks
 from ..models.lifecycle.owners import owned_by
 from .agenda import LATE
 from .world import World
@@ -68,6 +69,8 @@ class PodGroups:
             ):
                 templates = workload.spec.pod_group_templates
                 return f"{workload.name}-{templates[0].name}" if len(templates) == 1 else None
+        if has_gang_marks(job):
+            return None
         spec = job.spec
         size = spec.parallelism or 1
         if not self._for_jobs or spec.completion_mode != "Indexed" or size < 2 or spec.completions != size:

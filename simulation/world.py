@@ -257,6 +257,12 @@ class World:
             self._bound_specs[id(spec), node] = known
         return known[1]
 
+    def enqueue_again(self, key: str) -> None:
+        """Queue a pending pod as a new one: the queue expects no update to add a gate or a group."""
+        pod = self._pods[key]
+        self._handlers.change(pod, None)
+        self._handlers.change(None, pod)
+
     def remove_pod(self, pod: Pod) -> None:
         """Remove a pod's object."""
         self._change_pod(pod, None)

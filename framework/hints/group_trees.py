@@ -20,7 +20,7 @@ class GroupTrees:
     ----------
     objects : ObjectStore
     gates : FeatureGates
-        Those of the release: without CompositePodGroup every PodGroup is a group of its own.
+        Those of the release: without CompositePodGroup only translated groups form trees.
 
     Attributes
     ----------
@@ -40,14 +40,14 @@ class GroupTrees:
 
     def unit_of(self, name: GroupName) -> UnitName:
         """Return the tree of a group; the group itself where it is in none, or in one without a root."""
-        if not self.known or name.workload:
+        if not self.is_part(name):
             return name
         path = self._parents.path(name.key)
         return self._tree(path) if path and self._parents.complete(path) else name
 
     def tree_of(self, item: PodGroup | CompositePodGroup) -> TreeName | None:
         """Return the tree that an object is part of; None for none, and where a parent is missing."""
-        if not self.known:
+        if not (self.known or item.spec.translated_from):
             return None
         if isinstance(item, PodGroup):
             path = self._parents.path(item.key)
@@ -61,8 +61,8 @@ class GroupTrees:
 
     def is_part(self, name: GroupName) -> bool:
         """Whether a group is, or will be, part of a tree."""
-        group = self._objects.get(PodGroup, name.key) if self.known and not name.workload else None
-        return group is not None and bool(parent_of(group))
+        group = self._objects.get(PodGroup, name.key) if not name.workload else None
+        return group is not None and bool((self.known or group.spec.translated_from) and parent_of(group))
 
     def waits(self, name: GroupName) -> str:
         """Return what the tree of a group that is part of one waits for; empty for nothing."""

@@ -1,8 +1,10 @@
 """Run every adapter on a snapshot."""
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Final
 
+from ...models.kubernetes.meta import KubeObject
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..profiles import with_default_profiles
@@ -13,17 +15,17 @@ from .translation import Translation
 _ADAPTERS: Final = (volcano.translate, kai.translate, coscheduling.translate, jobs.translate, kueue.translate)
 
 
-def translated(snapshot: Snapshot) -> Snapshot:
+def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> Snapshot:
     """Return a snapshot in which other systems' gangs are pod groups and queued jobs have pending pods."""
     if any(group.spec.translated_from for group in snapshot.pod_groups):
         return snapshot  # written by kubestow after translation
-    translation = Translation(snapshot)
+    translation = Translation(snapshot, creating)
     for adapter in _ADAPTERS:
         adapter(translation)
     return with_default_profiles(translation.result(), translation.schedulers)
 
 
-def retranslated(snapshot: Snapshot) -> Snapshot:
+def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> Snapshot:
     """Translate a snapshot again after its workloads changed."""
     old = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
     pods = (
@@ -40,5 +42,6 @@ def retranslated(snapshot: Snapshot) -> Snapshot:
             composite_pod_groups=tuple(
                 g for g in snapshot.composite_pod_groups if not g.spec.translated_from
             ),
-        )
+        ),
+        creating,
     )

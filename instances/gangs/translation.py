@@ -22,13 +22,13 @@ from ..unmodelled import affecting
 from .gang import Gang
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
     from ...models.snapshot import Snapshot
 
 _Object = TypeVar("_Object", bound=KubeObject)
 _Key = TypeVar("_Key", bound="Hashable")
-_HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
+HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
 
 
 def marked(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
@@ -64,7 +64,7 @@ class Demand(NamedTuple):
 
 
 class Translation:
-    """A snapshot under translation.
+    """A snapshot under translation. `creating` limits the queued jobs that get pods.
 
     Attributes
     ----------
@@ -74,7 +74,8 @@ class Translation:
         The scheduler names of translated pods.
     """
 
-    def __init__(self, snapshot: Snapshot) -> None:
+    def __init__(self, snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> None:
+        self._creating = creating
         self.snapshot = snapshot
         self.pods = _live(snapshot)
         self.schedulers: set[str] = set()
@@ -116,6 +117,8 @@ class Translation:
         """Create pending pods, with admission and claims."""
         wanted, total = [], 0
         for demand in (item for item in demands if item.replicas > 0):
+            if self._creating is not None and demand.owner not in self._creating:
+                continue
             wanted.append(demand)
             if (total := total + demand.replicas) > MOST_PODS:
                 raise self.error(
@@ -178,7 +181,7 @@ class Translation:
         """Keep pending pods unscheduled, and report why."""
         for pod in map(self.current, pods):
             if not pod.spec.node_name:
-                self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, _HELD))))
+                self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, HELD))))
                 self.note(f"left pending: {reason}", [pod])
             else:
                 self.note(f"running, with gang rules not fully modelled: {reason}", [pod])

@@ -21,6 +21,7 @@ from ..parsing.files import read_file
 from .autoscaler import read_autoscaler
 from .cluster import read_cluster
 from .events import read_event
+from .gangs import with_gangs
 from .nodes import refuse_unknown_nodes
 from .trace import Trace, load_sktrace
 
@@ -135,7 +136,7 @@ class _Loader:
         )
         for section in (top, scheduler, optimal):
             section.close()
-        return scenario
+        return with_gangs(scenario)
 
     def _trace(self, section: Section) -> Trace | None:
         path = section.text("trace", "")

@@ -3,7 +3,7 @@
 Times are whole nanoseconds from the scenario's start, as in the scheduling queue.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
@@ -246,3 +246,5 @@ class Scenario:
     story: str = ""
     source: str = ""
     facts: Mapping[str, object] = field(default_factory=dict)
+    translate: Callable[[Snapshot, Collection[KubeObject]], Snapshot] | None = None
+    """Turns other systems' gangs into pod groups, and creates the pods of the jobs that just arrived."""

@@ -1,0 +1,51 @@
+"""Prepare a scenario for the gangs of Kueue, Volcano, KAI, coscheduling and Jobs."""
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from ...models.inputs.scenario import Arrivals, Put, Scenario
+from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
+from ...models.kubernetes.kueue import KueueWorkload
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.volcano import VolcanoJob
+from ...models.lifecycle.gang_marks import has_gang_marks
+from ...models.lifecycle.owners import with_spec
+from ...models.snapshot import Snapshot
+from ..gangs.translate import retranslated
+from ..gangs.translation import HELD
+from ..profiles import with_default_profiles
+
+
+def with_gangs(scenario: Scenario) -> Scenario:
+    """Add the translator and the scheduler profiles, if the scenario has such gangs."""
+    start = scenario.snapshot
+    objects = [*start.pods, *start.jobs, *start.deployments, *start.stateful_sets, *start.custom_resources]
+    for event in scenario.events:
+        if isinstance(event.action, Put):
+            objects += event.action.objects
+        elif isinstance(event.action, Arrivals):
+            objects += (kind.pod for kind in event.action.kinds)
+    if names := {name for item in objects for name in _schedulers(item)}:
+        return replace(scenario, snapshot=with_default_profiles(start, names), translate=_translate)
+    return scenario
+
+
+def _schedulers(item: KubeObject) -> Iterator[str]:
+    if isinstance(item, VolcanoJob):
+        yield item.spec.scheduler_name or "volcano"
+    elif isinstance(item, KueueWorkload):
+        yield from (pod_set.template.spec.scheduler_name for pod_set in item.spec.pod_sets)
+    elif isinstance(item, Pod | Job | Deployment | ReplicaSet | StatefulSet) and has_gang_marks(item):
+        yield (item if isinstance(item, Pod) else item.spec.template).spec.scheduler_name
+
+
+def _translate(snapshot: Snapshot, arrived: Collection[KubeObject]) -> Snapshot:
+    """Translate again, releasing the held pods whose gang is now complete."""
+    pods = (
+        with_spec(pod, scheduling_gates=tuple(gate for gate in gates if gate != HELD))
+        if HELD in (gates := pod.spec.scheduling_gates)
+        else pod
+        for pod in snapshot.pods
+    )
+    return retranslated(replace(snapshot, pods=tuple(pods)), arrived)

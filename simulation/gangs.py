@@ -1,0 +1,116 @@
+"""Keep the pod groups of Kueue, Volcano, KAI and coscheduling current as jobs and pods arrive.
+
+Queued jobs are admitted at once. Custom resources stay out of the object store, where their kinds would
+collide with the native Job, Workload and PodGroup.
+"""
+
+from ..models.kubernetes.controllers import Job
+from ..models.kubernetes.custom import CustomResource
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..models.lifecycle.gang_marks import has_gang_marks
+from ..models.lifecycle.owners import owner_key, with_spec
+from ..models.snapshot import Snapshot
+from .agenda import EARLY
+from .controllers import Controllers
+from .disruptions import Disruptions
+from .snapshots import snapshot_of_store
+from .world import World
+
+
+class TranslatedGangs:
+    """Runs the scenario's translator after each arrival, before the scheduler tries the new pods."""
+
+    def __init__(self, world: World, controllers: Controllers, disruptions: Disruptions) -> None:
+        self._world, self._controllers, self._disruptions = world, controllers, disruptions
+        start = world.scenario.snapshot
+        self._custom = {(type(item), item.key): item for item in start.custom_resources}
+        self._groups = _translated_groups(start)
+        self._noted = {note.rpartition(" (")[0] for note in start.notes}
+        self._arrived: list[KubeObject] = []
+
+    def start(self) -> None:
+        """Follow arrivals from now on; the initial cluster is translated already."""
+        if self._world.scenario.translate is not None:
+            self._world.listeners.add(self._changed, "Pod", "Job", "Node")
+
+    def put(self, item: CustomResource) -> None:
+        """Add or replace a custom resource."""
+        self._custom[type(item), item.key] = item
+        self._changed(None, item)
+
+    def delete(self, kind: str, key: str) -> bool:
+        """Delete a custom resource with the pods that it owns; return whether there was one."""
+        found = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
+        if found:
+            del self._custom[found[0]]
+            for pod in [pod for pod in self._world.objects.all(Pod) if owner_key(pod) == (kind, key)]:
+                self._disruptions.delete(pod)
+        return bool(found)
+
+    def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        if old is None and new is not None and (not isinstance(new, Pod) or _may_be_member(new)):
+            if not self._arrived:
+                self._world.agenda.after(0, self._translate, EARLY)
+            self._arrived.append(new)
+
+    def _translate(self) -> None:
+        world, scenario = self._world, self._world.scenario
+        if scenario.translate is None:
+            return
+        now = snapshot_of_store(
+            world.objects,
+            scenario.snapshot,
+            world.now,
+            pods=tuple(filter(_may_be_member, world.objects.all(Pod))),
+            jobs=tuple(map(self._controllers.with_status, world.objects.all(Job))),
+            custom_resources=tuple(self._custom.values()),
+            notes=(),
+        )
+        after = scenario.translate(now, self._arrived)
+        for item in (*after.nodes, *after.persistent_volume_claims, *after.resource_claims):
+            if item is not (old := world.objects.get(type(item), item.key)) and item != old:
+                world.put(item)
+        before, self._groups = self._groups, _translated_groups(after)
+        for name, group in self._groups.items():
+            if name not in before or before[name].spec != group.spec:
+                world.put(group)
+        self._update_pods(after)
+        for model, key in (name for name in before if name not in self._groups):
+            world.change(world.objects.get(model, key), None)
+        for text in (note.rpartition(" (")[0] or note for note in after.notes):  # pod counts keep changing
+            if text not in self._noted:
+                world.record.note(text)
+        self._arrived = []
+
+    def _update_pods(self, after: Snapshot) -> None:
+        """Store new and released pods. Others only change groups, so restrictions are added once."""
+        world, new = self._world, {item.key for item in self._arrived if isinstance(item, Pod)}
+        changed = []
+        for pod in after.pods:
+            old = world.pod(pod.key)
+            if old is None or pod.key in new or old.spec.scheduling_gates != pod.spec.scheduling_gates:
+                changed.append(pod)
+            elif old.spec.scheduling_group != pod.spec.scheduling_group:
+                changed.append(with_spec(old, scheduling_group=pod.spec.scheduling_group))
+        for pod in changed:
+            world.put(pod)
+            if not pod.spec.node_name:
+                world.enqueue_again(pod.key)
+
+
+def _may_be_member(pod: Pod) -> bool:
+    return (
+        has_gang_marks(pod)
+        or pod.spec.scheduling_group is not None
+        or pod.spec.scheduler_name != "default-scheduler"
+        or owner_key(pod)[0] == "Job"
+    )
+
+
+def _translated_groups(
+    snapshot: Snapshot,
+) -> dict[tuple[type[KubeObject], str], PodGroup | CompositePodGroup]:
+    groups: list[PodGroup | CompositePodGroup] = [*snapshot.composite_pod_groups, *snapshot.pod_groups]
+    return {(type(group), group.key): group for group in groups if group.spec.translated_from}
