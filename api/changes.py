@@ -16,7 +16,7 @@ from .arguments import listed, one_of, text, whole
 from .clusters import Instance, cluster_from
 from .notes import noted
 from .observer import hooks, observer
-from .search import Search, search_options
+from .search import Search, search_options, searching
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
 
 @collected()
+@searching
 def suggest(
     instance: Instance,
     name: str | None = None,
@@ -84,6 +85,7 @@ def suggest(
 
 
 @collected()
+@searching
 def what_if(
     instance: Instance,
     *changes: str | Path | dict[str, Any] | ChangeSet,
@@ -122,6 +124,7 @@ def what_if(
 
 
 @collected()
+@searching
 def drain(
     instance: Instance,
     nodes: Sequence[str] | None = None,
@@ -138,7 +141,7 @@ def drain(
     Parameters
     ----------
     nodes : sequence of str, optional
-        Without `nodes` and `selector` all nodes are drained, which requires `rolling`.
+        Without `nodes` and `selector` all nodes are drained.
     selector : str, optional
         Also drain the nodes with these labels, such as `pool=old`.
     rolling : int, optional
@@ -169,8 +172,6 @@ def drain(
     except ValueError as error:
         raise KubestowError(f"selector: {error}") from None
     every = nodes is None and labels is None
-    if every and rolling is None:
-        raise KubestowError("rolling: is required to drain all nodes")
     options, cluster = search_options(search), cluster_from(instance)
     wanted = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     chosen = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=every)
@@ -179,6 +180,7 @@ def drain(
 
 
 @collected()
+@searching
 def rebalance(
     instance: Instance,
     goal: MoveGoal,
@@ -227,6 +229,7 @@ def rebalance(
 
 
 @collected()
+@searching
 def provision(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue,
@@ -275,6 +278,7 @@ def provision(
 
 
 @collected()
+@searching
 def consolidate(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue,

@@ -18,7 +18,7 @@ from .clusters import Cluster, Instance, cluster_from, release, weighted
 from .notes import noted, noted_dict
 from .observer import hooks, observer
 from .results import Answer, Compared, Fitted, Solution, Traced, Upgraded
-from .search import Search, search_options
+from .search import Search, search_options, searching
 
 if TYPE_CHECKING:
     from ..models.eviction_limits import EvictionLimits
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
 
 
+@searching
 def solve(
     instance: Instance,
     *,
@@ -136,6 +137,7 @@ def compare(
 def compare(
     instance: Instance, *, against: str, progress: ProgressCallback | None = None, **search: Unpack[Search]
 ) -> Upgraded: ...
+@searching
 def compare(
     instance: Instance,
     *,
@@ -239,6 +241,7 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
 
 
 @collected()
+@searching
 def why(
     instance: Instance,
     name: str,
@@ -305,6 +308,7 @@ def explain(
 
 
 @collected()
+@searching
 def fit(
     instance: Instance,
     pod: PodBuilder | str | Path,

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 from numbers import Integral, Real
-from typing import TYPE_CHECKING, Any, Final, TypedDict
+from typing import TYPE_CHECKING, Any, Final, TypedDict, TypeVar, get_type_hints
 
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
+from ..solver.options import SolveOptions
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
-    from ..solver.options import SolveOptions
+F = TypeVar("F", bound="Callable[..., Any]")
 
 
 class Search(TypedDict, total=False):
@@ -45,6 +47,18 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
 """The accepted types of each `SolveOptions` field, and their description in errors."""
 
 
+def searching(function: F) -> F:
+    """List the `Search` keywords, with types and defaults, in a function's run-time signature."""
+    signature, defaults = inspect.signature(function), SolveOptions()
+    *own, rest = signature.parameters.values()
+    keywords = (
+        inspect.Parameter(name, rest.KEYWORD_ONLY, default=getattr(defaults, name), annotation=kind)
+        for name, kind in get_type_hints(Search).items()
+    )
+    vars(function)["__signature__"] = signature.replace(parameters=[*own, *keywords, rest])
+    return function
+
+
 def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> SolveOptions:
     """Return the options of a search.
 
@@ -53,8 +67,6 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
     KubestowError
         If an option is unknown, or a value has the wrong type or is out of range.
     """
-    from ..solver.options import SolveOptions
-
     for name, value in search.items():
         if name not in TYPES:
             raise KubestowError(f"{name}: unknown search option; choose from {', '.join(TYPES)}")

@@ -9,7 +9,7 @@ from .arguments import listed
 from .clusters import Cluster, cluster_from, weighted
 from .notes import noted
 from .results import Studied, StudiedFolder
-from .search import Search, search_options
+from .search import Search, search_options, searching
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -35,6 +35,7 @@ class Study:
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
 
+    @searching
     def __init__(
         self,
         instances: Iterable[Instance],

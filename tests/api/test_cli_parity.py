@@ -1,5 +1,6 @@
 """Python and the command line return the same documents, with the same notes."""
 
+import inspect
 import json
 import shutil
 from pathlib import Path
@@ -111,7 +112,6 @@ def test_check_takes_a_result_or_its_document():
     [
         ("time_limit", lambda: ks.solve(FILE, time_limit=0)),
         ("prefer", lambda: ks.greedy(FILE, prefer="fast")),
-        ("rolling", lambda: ks.drain(FILE)),
         ("selector", lambda: ks.drain(FILE, selector="a in")),
         ("against", lambda: ks.compare(FILE, against="1.36")),
         ("instance", lambda: ks.check({})),
@@ -125,3 +125,15 @@ def test_errors_name_the_keyword(keyword, call):
 
 def test_every_search_keyword_is_typed():
     assert list(Search.__annotations__) == list(TYPES)
+
+
+def test_signatures_list_the_search_options():
+    planners = (ks.suggest, ks.what_if, ks.drain, ks.rebalance, ks.provision, ks.consolidate)
+    for function in (ks.solve, ks.compare, ks.why, ks.fit, ks.Study, *planners):
+        parameters = inspect.signature(function).parameters
+        assert parameters.keys() >= TYPES.keys()
+        assert (parameters["time_limit"].annotation, parameters["time_limit"].default) == (float, 60)
+
+
+def test_draining_all_nodes_at_once_gives_a_verdict():
+    assert ks.drain("drain-one-order", workers=1).answer.verdict == "impossible"
