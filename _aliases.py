@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Any, Final
 
 MOVED: Final[dict[str, str]] = {
+    "commands.suites": "api.suites",
     "solver.moves": "planners.disruption.moves",
     "solver.rebalance": "planners.disruption.rebalance",
     "solver.provision": "planners.capacity.provision",
@@ -232,6 +233,9 @@ MOVED: Final[dict[str, str]] = {
 RENAMED: Final[dict[str, str]] = {
     "solver.departures.master:MasterSolution": "solver.colgen.master:MasterSolution",
     "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LinearSolution",
+    "commands.study_report:is_study": "api.reporting:is_study",
+    "commands.study_report:page_of_study": "api.reporting:page_of_study",
+    "commands.suites:complete_suite": "commands.regress:complete_suite",
     "api.rounds:simulate": "api.simulations:simulate",
     "encoders.dra.problem:Kind": "DeviceKind",
     "framework.hints.base:Answer": "QueueingHint",

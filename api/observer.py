@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ..models.progress import ProgressListener, unwatched
 
@@ -30,13 +30,12 @@ class Observer:
         self.search(progress)
 
 
+SILENT: Final = Observer(lambda _: None, unwatched, lambda _: None, 0.0)
+
+
 def observer(progress: ProgressCallback | None) -> Observer:
     """Return `progress` if it is an observer, or else one that reports nothing."""
-    return (
-        progress
-        if isinstance(progress, Observer)
-        else Observer(lambda _: None, unwatched, lambda _: None, 0.0)
-    )
+    return progress if isinstance(progress, Observer) else SILENT
 
 
 def hooks(progress: ProgressCallback | None) -> dict[str, Any]:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Unpack
+import sys
+from contextlib import nullcontext
+from typing import TYPE_CHECKING, Any, Unpack
 
 from ..models.errors import KubestowError
+from ..models.results.study_run import StudySession
 from .arguments import listed
 from .clusters import Cluster, cluster_from, weighted
 from .notes import noted
@@ -115,3 +118,15 @@ def run_study(
         scheduler,
     )
     return Studied(noted(found, notes))
+
+
+def run_into(
+    file: str, folder: str, options: SolveOptions, interrupted: Callable[[], bool], *, quiet: bool, **how: Any
+) -> StudySession:
+    """Run a study file into a folder; `how` are the keywords of `studies.session.run_study`."""
+    from ..reports.study_progress import StudyProgress
+    from ..studies import pace, session
+
+    with nullcontext(pace.Pace()) if quiet else StudyProgress(sys.stderr) as listener:
+        done = session.run_study(file, folder, options, listener, interrupted, **how)
+    return StudySession(folder=folder, **done._asdict())

@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from .group import INTERRUPTED, complain, leave, serving
 from .help import Command
-from .inputs import clusters, complete_instance, input_options, search_of, search_options
+from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
 from .live import live_options
 from .voice import news, voice_options
-
-if TYPE_CHECKING:
-    from ..reports.metrics import Metrics
-    from ..solver.options import SolveOptions
 
 _LISTEN = "127.0.0.1:9899"
 
@@ -82,72 +78,28 @@ def exporter(
     Periodically reads the cluster or INSTANCE and solves it with both schedulers. After a failed round, the
     gauges keep their last values. SIGTERM stops the server with exit code 0.
     """
-    metrics = _metrics()
+    from ..api.monitoring import Monitor
+
     arguments = () if instance is None else (instance,)
-    search = search_of(choices)
+    monitor = Monitor(lambda: next(clusters(arguments, choices)).cluster, search_of(choices))
     if instance is None and not choices["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
+    instance_names(arguments, choices)  # usage errors come before the server starts
     if once:
-        interrupted = _round(metrics, arguments, search, choices)
-        click.echo(metrics.text(), nl=False)
+        interrupted = monitor.round()
+        click.echo(monitor.metrics.text(), nl=False)
         if interrupted:
             leave(INTERRUPTED, "interrupted; these metrics describe the best plan so far")
         return
 
     if instance == "-":
         raise click.UsageError("standard input requires --once")
-
-    from ..models.errors import KubestowError, is_interrupt
-
-    host, port = listen
-    try:
-        port = metrics.serve(host, port)
-    except OSError as error:
-        raise KubestowError(f"--listen {host}:{port}: {error.strerror}") from None
+    host, port = listen[0], monitor.listen(*listen)
     news(f"metrics at http://{f'[{host}]' if ':' in host else host}:{port}/metrics")
     with serving():
-        while True:
-            start = time.monotonic()
-            try:
-                if _round(metrics, arguments, search, choices):
-                    raise KeyboardInterrupt
-            except click.UsageError:
-                raise
-            except Exception as error:
-                if is_interrupt(error):
-                    raise KeyboardInterrupt from None
-                metrics.failed()
-                kind = "" if isinstance(error, KubestowError) else f"{type(error).__name__}: "
-                complain(f"error: {kind}{error}")
-            rest(max(0.0, interval - (time.monotonic() - start)))
+        monitor.repeat(interval, complain, rest)
 
 
 def rest(seconds: float) -> None:
     """Wait for the next round."""
     time.sleep(seconds)
-
-
-def _metrics() -> Metrics:
-    try:
-        from ..reports.metrics import Metrics
-    except ModuleNotFoundError as missing:
-        from ..models.errors import KubestowError
-
-        if missing.name != "prometheus_client":
-            raise
-        raise KubestowError("exporter needs the extra: pip install 'kubestow[exporter]'") from None
-    return Metrics()
-
-
-def _round(
-    metrics: Metrics, arguments: tuple[str, ...], search: SolveOptions, choices: dict[str, Any]
-) -> bool:
-    """Read and solve one round; return whether an interrupt ended it early."""
-    from ..planners.comparison.round_measures import measured
-
-    metrics.begun()
-    start = time.monotonic()
-    [loaded] = clusters(arguments, choices)
-    measures = measured(loaded.cluster.snapshot, search)
-    metrics.solved(measures, time.monotonic() - start, time.time())
-    return measures.interrupted

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -131,10 +130,10 @@ def generate(
     The output is ordinary Kubernetes manifests. Without FAMILY, lists the families. See
     docs/reference/generators.md for the distributions.
     """
-    from ..instances.generators.registry import FAMILIES, family_of, generate
+    from ..api.saving import save_generated
+    from ..instances.generators.registry import FAMILIES, family_of
     from ..reports.families import families_report, knobs_report
     from ..reports.layout import show
-    from ..reports.manifests import form_of, prepare_folder, write_manifests
 
     stray = next((option for name, option in _OF_A_ROUND.items() if given(name)), None)
     if family is None:
@@ -162,23 +161,13 @@ def generate(
         if name in values:
             raise click.UsageError(f"{name} is given twice")
         values[name] = chosen.knob(name).parse(text)
-    if count is None:
-        with progress_told() as progress:
-            made = generate(family, seed, **values)
-            write_manifests(made, output, form or form_of(output), progress.watch)
-        return
-    if output == "-":
+    if count is not None and output == "-":
         raise click.UsageError("--count takes a folder: -o DIR")
-    folder = Path(output)
-    names = [f"{family}-{each}.{form or 'yaml'}" for each in range(seed, seed + count)]
-    prepare_folder(folder, names, force)
+    seeds = seed if count is None else range(seed, seed + count)
     with progress_told() as progress:
-        for number, name in enumerate(names):
-            progress.watch("writing: files", number, count)
-            made = generate(family, seed + number, **values)
-            write_manifests(made, str(folder / name), form or "yaml")
-    for name in names:
-        click.echo(folder / name)
+        files = save_generated(family, seeds, values, output, form, progress.watch, force=force)
+    for file in files:
+        click.echo(file)
 
 
 def _split(text: str) -> tuple[str, str]:

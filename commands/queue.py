@@ -41,16 +41,10 @@ def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_v
     "pod", "old", "new", "objects"} asks whether the change from old to new requeues a pod that the plugin
     rejected.
     """
-    from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
-    from ..framework.hints.verdicts import judge
-    from ..instances.recordings import read_cases
-    from ..models.kubernetes.features import FeatureGates
+    from ..api.queueing import judge_cases
     from ..reports.hints import hints_report
 
-    gates = FeatureGates.parse(feature_gates)
-    judged = [
-        (case, judge(case, gates, kube_version)) for case in read_cases(cases, (*HINT_PLUGINS, *GROUP_HINTS))
-    ]
+    judged = judge_cases(cases, feature_gates, kube_version)
     view = printing.view(" ".join(cases), (case.pod for case, _ in judged))
     if printing.output == "json":
         for case, verdict in judged:
@@ -83,18 +77,10 @@ def queue(script: str, printing: Printing, feature_gates: str, kube_version: Kub
     or `-` for standard input. Each step has a time `at` in seconds and an `op`: event (old, new), pop, fail
     (pod, plugins, pending), bound (pod), activate (pod) or wait. Ticks and flushes run automatically.
     """
-    from ..framework.hints.registry import GROUP_HINTS, HINT_PLUGINS
-    from ..framework.queue.replay import replay
-    from ..instances.recordings import read_timelines
-    from ..models.kubernetes.features import FeatureGates
+    from ..api.queueing import replay_script
     from ..reports.queue import left_in_queue, queue_report
 
-    gates = FeatureGates.parse(feature_gates)
-    timelines = read_timelines(script)
-    rejectors = {name for each in timelines for step in each.steps for name in (*step.plugins, *step.pending)}
-    for name in sorted(rejectors - {*HINT_PLUGINS, *GROUP_HINTS}):
-        note(f"{name} has no queueing hints, so every event requeues its pods")
-    documents = [replay(timeline, gates, kube_version) for timeline in timelines]
-    view = printing.view(script, (pod for timeline in timelines for pod in timeline.pods()))
+    documents, pods = replay_script(script, feature_gates, kube_version, note)
+    view = printing.view(script, pods)
     left = view.shown(key for document in documents for key in left_in_queue(document))
     printing.emit(documents, partial(queue_report, documents, view), partial(pod_names, left))

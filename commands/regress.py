@@ -13,11 +13,22 @@ from .help import Command, CommandGroup
 from .inputs import complete_instance, detected_version_option, effort_options, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
-from .suites import complete_suite, judged_suite, known_after, load_rounds, solved_suite, write
+from .voice import observed
 
 if TYPE_CHECKING:
-    from ..models.kubernetes.kube_version import KubeVersion
+    from click.shell_completion import CompletionItem
+
     from ..models.results.regress import Regression
+
+
+def complete_suite(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Offer the bundled suite, and leave paths to the shell."""
+    from click.shell_completion import CompletionItem
+
+    from ..instances.suites.file import CATALOGUE
+
+    bundled = [CompletionItem(CATALOGUE)] if CATALOGUE.startswith(incomplete) else []
+    return [*bundled, CompletionItem(incomplete, type="file")]
 
 
 _suite_argument = click.argument("suite", shell_complete=complete_suite)
@@ -88,40 +99,20 @@ Examples:
     "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
 )
 @detected_version_option
-def init(
-    suite: str,
-    instances: tuple[str, ...],
-    feature_gates: str,
-    kube_version: KubeVersion | None,
-    printing: Printing,
-    **choices: Any,
-) -> None:
+def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
     """Create a suite and record its first results.
 
     Paths are stored relative to the suite file. Existing files are never overwritten.
     """
-    from ..instances.suites.create import new_suite
-    from ..instances.suites.file import read_suite
-    from ..models.errors import KubestowError
-    from ..models.kubernetes.features import FeatureGates
-    from ..reports.suite_file import known_text, suite_text
+    from ..api.suites import first_run
 
-    search_of(choices)  # refuses what is no effort before anything is read
-    effort = {"timeLimit": choices["time_limit"], "workers": choices["workers"], "seed": choices["seed"]}
-    gates = FeatureGates.parse(feature_gates)
-    file, known_file, document = new_suite(suite, instances, kube_version, gates.off, effort, gates.on)
-    made = read_suite(str(file), str(known_file), document)
-    rounds = load_rounds(made)
-    unread = next((each.error for each in rounds if each.error), None)
-    if unread is not None:
-        raise KubestowError(unread)
-    solved = solved_suite(suite, made, rounds, {}, whole=True, scheduler=scheduler_of(choices))
+    search_of(choices)  # validate before anything is read
+    with observed(0) as progress:
+        solved = first_run(suite, instances, choices, scheduler_of(choices), progress)
     _print(solved.regression, printing)
     if unsolved := solved.unsolved:
         leave(INCOMPLETE, f"{unsolved} could not be solved; no suite was made")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    write(str(file), suite_text(document))
-    write(made.known_file, known_text(known_after(solved, accept_worse=False)))
+    solved.record()
 
 
 @regress.command(
@@ -147,12 +138,13 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **choi
     """
     if accept_worse and not update:
         raise click.UsageError("--accept-worse requires --update")
-    from ..reports.suite_file import known_text
+    from ..api.suites import judged_suite
 
-    judged = judged_suite(suite, choices)
+    with observed(0) as progress:
+        judged = judged_suite(suite, choices, scheduler_of(choices), progress)
     _print(judged.regression, printing)
     if update:
-        write(judged.suite.known_file, known_text(known_after(judged, accept_worse=accept_worse)))
+        judged.record(accept_worse=accept_worse)
     if unsolved := judged.unsolved:
         leave(INCOMPLETE, f"{unsolved} could not be solved")
 
@@ -175,9 +167,11 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
     Exits with 1 if a result is worse or contradicts a bound, if an instance is missing, changed or new, or if
     this version is slower than --max-ratio allows.
     """
+    from ..api.suites import judged_suite
     from ..reports.regress import failures
 
-    result = judged_suite(suite, choices).regression
+    with observed(0) as progress:
+        result = judged_suite(suite, choices, scheduler_of(choices), progress).regression
     _print(result, printing)
     if not result.holds:
         leave(INCOMPLETE, f"{suite} does not pass: {failures(result)}")

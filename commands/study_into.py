@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-from contextlib import nullcontext
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -18,7 +15,6 @@ from .voice import is_quiet
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..models.results.study_run import StudySession
     from .printing import Printing
 
 _BESIDE: Final = ("instances", "into", "rows", "resume", "retry_errors", "workers", "engine", "dask")
@@ -49,34 +45,21 @@ def study_into(
     files: Sequence[str], printing: Printing, choices: dict[str, Any], interrupted: Callable[[], bool]
 ) -> None:
     """Run a study file into a folder, and leave with the exit code."""
-    from ..models.results.study_run import StudySession
+    from ..api.studies import run_into
     from ..reports.study_folder import session_report
-    from ..reports.study_progress import StudyProgress
-    from ..solver.options import SolveOptions
-    from ..studies.pace import Pace
-    from ..studies.session import run_study
 
     if len(files) != 1:
         raise click.UsageError(f"--into takes one study file, not {len(files)}")
     if printing.output == "csv":
         raise click.UsageError("-o csv cannot be combined with --into: --rows csv keeps rows as CSV")
     _refuse_what_the_file_says()
-    search = replace(SolveOptions(), **_engine(choices))
-    quiet = is_quiet()
-    with nullcontext(Pace()) if quiet else StudyProgress(sys.stderr) as listener:
-        done = run_study(
-            files[0],
-            choices["into"],
-            search,
-            listener,
-            interrupted,
-            form=choices["rows"],
-            resume=choices["resume"],
-            retry_errors=choices["retry_errors"],
-        )
-    session = StudySession(folder=choices["into"], **done._asdict())
+    how = {"form": choices["rows"], "resume": choices["resume"], "retry_errors": choices["retry_errors"]}
+    session = run_into(files[0], choices["into"], search_of(choices), interrupted, quiet=is_quiet(), **how)
     printing.emit(session.model_dump(by_alias=True), partial(session_report, session))
-    _leave(session)
+    if session.interrupted:
+        leave(INTERRUPTED, "interrupted; repeat the command to resume")
+    if session.failed:
+        leave(INCOMPLETE, f"{session.failed} of {session.total} runs failed")
 
 
 def refuse_stray_options() -> None:
@@ -86,11 +69,6 @@ def refuse_stray_options() -> None:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --into")
 
 
-def _engine(choices: dict[str, Any]) -> dict[str, Any]:
-    search = search_of(choices)
-    return {"workers": search.workers, "engine": search.engine, "dask": search.dask}
-
-
 def _refuse_what_the_file_says() -> None:
     for param in click.get_current_context().command.params:
         name = param.name or ""
@@ -98,10 +76,3 @@ def _refuse_what_the_file_says() -> None:
             raise click.UsageError(
                 f"{param.opts[0]} cannot be combined with --into: set it in the study file"
             )
-
-
-def _leave(session: StudySession) -> None:
-    if session.interrupted:
-        leave(INTERRUPTED, "interrupted; repeat the command to resume")
-    if session.failed:
-        leave(INCOMPLETE, f"{session.failed} of {session.total} runs failed")

@@ -3,21 +3,13 @@
 from __future__ import annotations
 
 from functools import partial
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any
 
 import click
 
 from .help import Command
 from .options import FiniteRange
 from .printing import Printing, printing
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..models.results.study_report import StudyReport
-
-_TEXTS: Final = ("csv", "markdown", "latex", "html")
 
 
 @click.command(
@@ -73,56 +65,11 @@ def study_report(folder: str, plot: str | None, figure: str, printing: Printing,
     Reports how often greedy is optimal, its gaps with confidence intervals, sign tests between variants, time
     to proof and performance profiles. DIR is the folder of a finished or running `study --into`.
     """
+    from ..api.reporting import STUDY_FORMATS, study_statistics
     from ..reports.study_statistics import statistics_report
-    from ..studies.report import report_of
-    from ..studies.statistics.bootstrap import Bootstrap
 
-    report = report_of(folder, Bootstrap(**choices))
-    if plot is not None:
-        from ..reports.images import save
-        from ..reports.study_figures import figure_of
-
-        save(plot, lambda: figure_of(report, figure))
-    if printing.output in _TEXTS:
-        click.echo(_text(printing.output)(report), nl=False)
+    report = study_statistics(folder, plot, figure, **choices)
+    if printing.output in STUDY_FORMATS:
+        click.echo(STUDY_FORMATS[printing.output](report), nl=False)
     else:
         printing.emit(report.model_dump(by_alias=True), partial(statistics_report, report))
-
-
-def is_study(path: str) -> bool:
-    """Whether a path is the folder of a study."""
-    from ..studies.folder import MANIFEST
-
-    return (Path(path) / MANIFEST).is_file()
-
-
-def page_of_study(path: str) -> str:
-    """Return the page of a study's folder, as `-o html` prints it."""
-    from ..studies.report import report_of
-
-    return _page(report_of(path))
-
-
-def _text(output: str) -> Callable[[StudyReport], str]:
-    from ..reports import study_statistics
-
-    if output == "html":
-        return _page
-    texts = {
-        "csv": study_statistics.statistics_csv,
-        "markdown": study_statistics.statistics_markdown,
-        "latex": study_statistics.statistics_latex,
-    }
-    return texts[output]
-
-
-def _page(report: StudyReport) -> str:
-    from ..models.errors import KubestowError
-    from ..reports.html.reading import INSTALL
-    from ..reports.study_figures import images_of
-
-    try:
-        from ..reports.html.page import statistics_page
-    except ModuleNotFoundError as error:
-        raise KubestowError(f"-o html needs {error.name}: {INSTALL}") from None
-    return statistics_page(report, images_of(report))

@@ -3,10 +3,12 @@
 import codecs
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from ...models.errors import InputError
 from ...models.progress import ProgressListener, unwatched
+from .files import read_file
 from .json_text import read_json_documents
 from .yaml_text import read_yaml
 
@@ -44,6 +46,12 @@ def read_documents(
                 raise no_json from None
             raise
     yield from documents
+
+
+def load_document(path: str | Path, wanted: str, single: str = "") -> tuple[str, Any]:
+    """Return a file's name and its only document. Errors call it `wanted`, or `single` for a folder."""
+    file, content = read_file(path, single or wanted)
+    return file, the_document(file, content, wanted)
 
 
 def the_document(file: str, content: bytes, what: str) -> Any:

@@ -1,0 +1,53 @@
+"""Solve a cluster periodically and publish Prometheus metrics."""
+
+import time
+from collections.abc import Callable
+
+from ..models.errors import KubestowError, is_interrupt
+from ..solver.options import SolveOptions
+from .clusters import Cluster
+
+
+class Monitor:
+    """The metrics of a cluster that `load` reads for each round."""
+
+    def __init__(self, load: Callable[[], Cluster], options: SolveOptions) -> None:
+        try:
+            from ..reports.metrics import Metrics
+        except ModuleNotFoundError as missing:
+            if missing.name != "prometheus_client":
+                raise
+            raise KubestowError("exporter needs the extra: pip install 'kubestow[exporter]'") from None
+        self.metrics, self._load, self._options = Metrics(), load, options
+
+    def listen(self, host: str, port: int) -> int:
+        """Start the server and return its port."""
+        try:
+            return self.metrics.serve(host, port)
+        except OSError as error:
+            raise KubestowError(f"--listen {host}:{port}: {error.strerror}") from None
+
+    def round(self) -> bool:
+        """Read and solve one round; return whether an interrupt ended it early."""
+        from ..planners.comparison.round_measures import measured
+
+        self.metrics.begun()
+        start = time.monotonic()
+        measures = measured(self._load().snapshot, self._options)
+        self.metrics.solved(measures, time.monotonic() - start, time.time())
+        return measures.interrupted
+
+    def repeat(self, interval: float, report: Callable[[str], None], sleep: Callable[[float], None]) -> None:
+        """Solve rounds until interrupted, and report those that fail."""
+        while True:
+            start = time.monotonic()
+            try:
+                if self.round():
+                    raise KeyboardInterrupt
+            except Exception as error:
+                if is_interrupt(error):
+                    raise KeyboardInterrupt from None
+                self.metrics.failed()
+                kind = "" if isinstance(error, KubestowError) else f"{type(error).__name__}: "
+                report(f"error: {kind}{error}")
+            sleep(max(0.0, interval - (time.monotonic() - start)))

@@ -1,0 +1,135 @@
+"""Pages, figures and statistics of stored results."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ..framework.build import build_cluster
+from ..instances.parsing.documents import load_document
+from ..instances.parsing.files import read_file
+from ..models.errors import KubestowError
+from ..models.eviction_limits import EvictionLimits
+from ..models.kubernetes.kube_version import KubeVersion
+from ..reports.figures import draw
+from ..reports.html.reading import INSTALL, WANTED, Document, Planned, Rounds, Simulated, read_document
+from ..reports.html.timeline import timelines
+from ..reports.html.whys import read_whys
+from ..reports.images import save
+from ..reports.study_figures import figure_of, images_of
+from ..reports.study_statistics import statistics_csv, statistics_latex, statistics_markdown
+from ..solver.plans.reopen import reopen
+from ..solver.plans.replay import ReplayFailure
+from ..studies.folder import MANIFEST
+from ..studies.report import report_of
+from ..studies.statistics.bootstrap import Bootstrap
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ..models.progress import ProgressListener
+    from ..models.results.study_report import StudyReport
+    from ..models.snapshot import Snapshot
+    from ..solver.plans.outcome import SolvedRound
+
+
+def read_result(path: str) -> Document | Planned:
+    """Read the JSON or YAML output of a command."""
+    return read_document(*load_document(path, WANTED, "one document"))
+
+
+class Report:
+    """A result with its replayed plans, its simulation log and the answers of `explain --why`."""
+
+    def __init__(
+        self,
+        result: Document | Planned,
+        snapshot: Snapshot | None,
+        log: str | None,
+        whys: Sequence[str],
+        watch: ProgressListener,
+    ) -> None:
+        self._result, self._snapshot = result, snapshot
+        self._solved = self._timelines = None
+        if isinstance(result, Rounds):
+            self._solved = None if snapshot is None else _replayed(result, snapshot, watch)
+            wanted = "an answer of explain --why -o json"
+            self._proven = read_whys([load_document(why, wanted, "one document") for why in whys], result)
+        elif isinstance(result, Simulated) and log is not None:
+            self._timelines = timelines(result, *read_file(log, "one log"))
+
+    def plot(self, path: str, figure: str | None) -> None:
+        """Write one figure."""
+        if isinstance(self._result, Planned):
+            raise KubestowError("a planner's answer has no figure")
+        draw(path, self._result, figure, self._solved, self._timelines)
+
+    def page(self, topology_key: str | None) -> str:
+        """Return the HTML page."""
+        with _report_extra("kubestow report"):
+            from ..reports.html.page import changes_page, round_page, simulation_page, study_page
+        match result := self._result:
+            case Planned():
+                return changes_page(result, self._snapshot)
+            case Rounds():
+                return round_page(result, self._solved, topology_key, self._proven)
+            case Simulated():
+                return simulation_page(result, self._timelines)
+            case _:
+                return study_page(result)
+
+
+def _replayed(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:
+    first = next(iter(rounds.plans.values()))
+    snapshot = replace(snapshot, limits=EvictionLimits.of(first), weight_by=first.weight_by)
+    shared, solved = None if rounds.upgrade else build_cluster(snapshot, watch), {}
+    for name, plan in rounds.plans.items():
+        cluster = shared or build_cluster(replace(snapshot, kube_version=KubeVersion.parse(name)))
+        try:
+            solved[name] = reopen(cluster, plan, watch)
+        except ReplayFailure as error:
+            hint = "a report needs the plan's instance, loaded with the same options"
+            raise ReplayFailure(f"{snapshot.name}: {error} ({hint})") from None
+    return solved
+
+
+@contextmanager
+def _report_extra(user: str) -> Iterator[None]:
+    try:
+        yield
+    except ModuleNotFoundError as error:
+        raise KubestowError(f"{user} needs {error.name}: {INSTALL}") from None
+
+
+def is_study(path: str) -> bool:
+    """Whether a path is the folder of a study."""
+    return (Path(path) / MANIFEST).is_file()
+
+
+def study_statistics(folder: str, plot: str | None, figure: str, **bootstrap: Any) -> StudyReport:
+    """Compute the statistics of a study folder, and write a figure to `plot`."""
+    report = report_of(folder, Bootstrap(**bootstrap))
+    if plot is not None:
+        save(plot, lambda: figure_of(report, figure))
+    return report
+
+
+def page_of_study(path: str) -> str:
+    """Return the page of a study folder."""
+    return _statistics_page(report_of(path))
+
+
+def _statistics_page(report: StudyReport) -> str:
+    with _report_extra("-o html"):
+        from ..reports.html.page import statistics_page
+    return statistics_page(report, images_of(report))
+
+
+STUDY_FORMATS: Final = {
+    "csv": statistics_csv,
+    "markdown": statistics_markdown,
+    "latex": statistics_latex,
+    "html": _statistics_page,
+}

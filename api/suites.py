@@ -1,0 +1,173 @@
+"""Create, solve and judge regression suites."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+from ..instances.suites.create import new_suite
+from ..instances.suites.file import load_suite, read_suite
+from ..instances.suites.inputs import load_round
+from ..instances.suites.known import load_known
+from ..models.errors import KubestowError
+from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
+from ..models.kubernetes.features import FeatureGates
+from ..models.results.regress import Regression, TimedInstance, Timing
+from ..models.results.study import StudiedInstance
+from ..reports.output_file import output_file
+from ..reports.suite_file import known_text, suite_text
+from ..solver.options import SolveOptions
+from ..studies.external import ExternalScheduler
+from ..studies.regress.rounds import SolvedSuite, best_known, judge_suite, solve_suite
+from ..studies.regress.timing import Installed, in_turns, other_kubestow, this_kubestow
+from ..studies.rows import versions
+from .observer import SILENT, Observer
+
+_VERSION: Final = versions()["kubestow"]
+
+
+@dataclass(frozen=True)
+class JudgedSuite:
+    """A suite, what was known of it, what was found, and what came of that."""
+
+    suite: Suite
+    known: Mapping[str, KnownInstance]
+    solved: SolvedSuite
+    regression: Regression
+    document: Mapping[str, Any] | None = None
+
+    @property
+    def unsolved(self) -> str:
+        """The rounds that could not be solved, in words; empty where there is none."""
+        names = [item.instance for item in self.regression.instances if item.state in ("failed", "missing")]
+        return ", ".join(names)
+
+    def record(self, *, accept_worse: bool = False) -> None:
+        """Write the best-known values, and the file of a new suite."""
+        if self.document is not None:
+            Path(self.suite.file).parent.mkdir(parents=True, exist_ok=True)
+            write(self.suite.file, suite_text(self.document))
+        write(self.suite.known_file, known_text(known_after(self, accept_worse=accept_worse)))
+
+
+def first_run(
+    name: str,
+    instances: Sequence[str],
+    choices: Mapping[str, Any],
+    scheduler: ExternalScheduler | None = None,
+    progress: Observer = SILENT,
+) -> JudgedSuite:
+    """Solve a new suite without writing it; `choices` are the options of `regress init`."""
+    effort = {"timeLimit": choices["time_limit"], "workers": choices["workers"], "seed": choices["seed"]}
+    gates = FeatureGates.parse(choices["feature_gates"])
+    file, known, document = new_suite(name, instances, choices["kube_version"], gates.off, effort, gates.on)
+    suite = read_suite(str(file), str(known), document)
+    rounds = load_rounds(suite, progress)
+    if unread := next((each.error for each in rounds if each.error), None):
+        raise KubestowError(unread)
+    judged = solved_suite(name, suite, rounds, {}, whole=True, scheduler=scheduler, progress=progress)
+    return replace(judged, document=document)
+
+
+def judged_suite(
+    argument: str,
+    choices: Mapping[str, Any],
+    scheduler: ExternalScheduler | None = None,
+    progress: Observer = SILENT,
+) -> JudgedSuite:
+    """Read a suite, solve it and judge it, as the options of `run` and `check` ask."""
+    against, only = choices["against"], choices["only"]
+    if against is None and choices["max_ratio"] is not None:
+        raise KubestowError("--max-ratio requires --against")
+    suite = load_suite(argument)
+    known = load_known(suite.known_file)
+    unknown = [name for name in only if name not in {each.name for each in suite.instances}]
+    if unknown:
+        raise KubestowError(f"--only: {suite.file} has no instance '{unknown[0]}'")
+    if only:
+        suite = replace(suite, instances=tuple(each for each in suite.instances if each.name in only))
+    other = None if against is None else other_kubestow(against)
+    rounds = load_rounds(suite, progress)
+    judged = solved_suite(
+        argument, suite, rounds, known, whole=not only, scheduler=scheduler, progress=progress
+    )
+    if other is None or judged.regression.interrupted:
+        return judged
+    more: dict[str, Any]
+    try:
+        more = {"timing": _timed(judged, other, choices, progress)}
+    except KeyboardInterrupt:
+        more = {"interrupted": True}
+    return replace(judged, regression=judged.regression.model_copy(update=more))
+
+
+def load_rounds(suite: Suite, progress: Observer = SILENT) -> list[SuiteRound]:
+    """Read all rounds of a suite."""
+    return [load_round(suite, instance, progress.watch) for instance in suite.instances]
+
+
+def solved_suite(
+    name: str,
+    suite: Suite,
+    rounds: Sequence[SuiteRound],
+    known: Mapping[str, KnownInstance],
+    *,
+    whole: bool,
+    scheduler: ExternalScheduler | None = None,
+    progress: Observer = SILENT,
+) -> JudgedSuite:
+    """Solve a suite and judge it; each round is told when it is done."""
+    options = SolveOptions(
+        time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
+    )
+    if suite.workers is not None:
+        options = replace(options, workers=suite.workers)
+    done, number = 0, sum(round_.snapshot is not None for round_ in rounds)
+
+    def tell(row: StudiedInstance) -> None:
+        nonlocal done
+        done += 1
+        progress.announce(
+            f"{done} of {number}: {row.error or f'{row.instance}: {row.status}, {row.seconds} s'}"
+        )
+
+    solved = solve_suite(rounds, options, tell, scheduler)
+    judgements = judge_suite(solved, known, _VERSION, whole=whole)
+    result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
+    return JudgedSuite(suite, known, solved, result)
+
+
+def known_after(judged: JudgedSuite, *, accept_worse: bool) -> dict[str, KnownInstance]:
+    """Return what is known of a suite now."""
+    return best_known(
+        judged.solved, judged.regression.instances, judged.known, _VERSION, accept_worse=accept_worse
+    )
+
+
+def write(path: str, text: str) -> None:
+    """Write a file of a suite, whole or not at all."""
+    with output_file(path) as file:
+        file.write(text)
+
+
+def _timed(judged: JudgedSuite, other: Installed, choices: Mapping[str, Any], progress: Observer) -> Timing:
+    """Time the rounds that were solved."""
+    suite, ours = judged.suite, this_kubestow(_VERSION)
+    calls = {each.name: _call(suite, each) for each in suite.instances if each.name in judged.solved.found}
+
+    def tell(row: TimedInstance) -> None:
+        progress.announce(f"timed {row.instance}: {row.error or f'{row.ratio} times'}")
+
+    return in_turns(
+        ours, other, calls, repeats=choices["repeats"], max_ratio=choices["max_ratio"], watch=tell
+    )
+
+
+def _call(suite: Suite, instance: SuiteInstance) -> list[str]:
+    """Return the arguments of `kubestow` that solve a round, with one thread as in the suite itself."""
+    effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
+    rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
+    if instance.detect_release:
+        del rules["kube-version"]
+    words = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
+    return ["solve", instance.source, "-o", "json", *words]
