@@ -10,6 +10,8 @@ from typing import Any, Final
 
 MOVED: Final[dict[str, str]] = {
     "commands.suites": "api.suites",
+    "solver.device_relations": "api.legacy",
+    "solver.volume_relations": "api.legacy",
     "solver.moves": "planners.disruption.moves",
     "solver.rebalance": "planners.disruption.rebalance",
     "solver.provision": "planners.capacity.provision",
@@ -236,6 +238,12 @@ RENAMED: Final[dict[str, str]] = {
     "commands.study_report:is_study": "api.reporting:is_study",
     "commands.study_report:page_of_study": "api.reporting:page_of_study",
     "commands.suites:complete_suite": "commands.regress:complete_suite",
+    "commands.inputs:notes_of": "api.legacy:notes_of",
+    "commands.inputs:with_notes": "api.legacy:with_notes",
+    "solver.deadline:until": "api.legacy:until",
+    "solver.model.interrupts:run_or_leave": "api.legacy:run_or_leave",
+    "commands.inputs:effort_of": "search_of",
+    "solver.bounds.lp_relaxation:solved": "solver.backends.lp:solve_rows",
     "api.rounds:simulate": "api.simulations:simulate",
     "encoders.dra.problem:Kind": "DeviceKind",
     "framework.hints.base:Answer": "QueueingHint",

@@ -81,7 +81,7 @@ def exporter(
     from ..api.monitoring import Monitor
 
     arguments = () if instance is None else (instance,)
-    monitor = Monitor(lambda: next(clusters(arguments, choices)).cluster, search_of(choices))
+    monitor = Monitor(lambda: next(clusters(arguments, choices))[0], search_of(choices))
     if instance is None and not choices["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
     instance_names(arguments, choices)  # usage errors come before the server starts

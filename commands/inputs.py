@@ -290,11 +290,17 @@ def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list
 class Loaded(NamedTuple):
     """An instance, and the seconds that it took to read it."""
 
-    cluster: Cluster
+    snapshot: Snapshot
     seconds: float
 
 
-def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
+def snapshots(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
+    """Load as `clusters` does, with all notes in each snapshot."""
+    for cluster, seconds in clusters(arguments, choices):
+        yield Loaded(replace(cluster.snapshot, notes=cluster.notes), seconds)
+
+
+def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
     """Load each instance in turn and write its notes to stderr."""
     from ..api.clusters import live, load, weighted
 
@@ -318,7 +324,7 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[L
                 cluster = load(name, **how, watch=progress.watch)
         tell(cluster.name, cluster.notes)
         tell_read(cluster.snapshot)
-        yield Loaded(weighted(cluster, choices.get("weight_by")), time.monotonic() - start)
+        yield weighted(cluster, choices.get("weight_by")), time.monotonic() - start
 
 
 def _annotations(choices: Mapping[str, Any]) -> list[str]:

@@ -135,7 +135,7 @@ def _loaded(
         if interrupted():
             break
         try:
-            loaded += [item.cluster for item in clusters(group, how)]
+            loaded += [cluster for cluster, _ in clusters(group, how)]
         except KubestowError as error:
             if group and group != ["-"] and is_study(group[0]):
                 raise click.UsageError(f"{group[0]} is a study file: run it with --into DIR") from None

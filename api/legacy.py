@@ -1,0 +1,49 @@
+"""Functions of earlier releases whose successors have other signatures; reached through `_aliases.py`."""
+
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
+
+from ..encoders import node_volume_limits, volume_binding
+from ..encoders.devices.order import order_sensitive
+from ..encoders.problem import PodClass, Problem, VictimClass
+from ..models.progress import ProgressListener, unwatched
+from ..models.snapshot import Snapshot
+from ..solver.backends.interrupts import run_interruptibly
+from ..solver.deadline import Deadline
+from .clusters import Cluster
+
+T = TypeVar("T")
+
+
+def notes_of(snapshot: Snapshot) -> list[str]:
+    """Return `Cluster.notes`."""
+    return list(Cluster(snapshot).notes)
+
+
+def with_notes(document: dict[str, Any], snapshot: Snapshot) -> dict[str, Any]:
+    """Add a snapshot's notes to a document."""
+    return {**document, "notes": list(snapshot.notes)} if snapshot.notes else document
+
+
+def until(deadline: float, watch: ProgressListener = unwatched) -> ProgressListener:
+    """Return `Deadline.enforcing`."""
+    return Deadline(deadline).enforcing(watch)
+
+
+def run_or_leave(work: Callable[[], T], stop: Callable[[], None]) -> T:
+    """Call `run_interruptibly`, and raise KeyboardInterrupt if it was interrupted."""
+    result, interrupted = run_interruptibly(work, stop)
+    if interrupted:
+        raise KeyboardInterrupt
+    return result
+
+
+def device_relations(problem: Problem) -> tuple[list[PodClass], list[VictimClass]]:
+    """Return the classes and victims whose devices depend on the order of steps."""
+    return next(((list(r.classes), list(r.victims)) for r in order_sensitive(problem)), ([], []))
+
+
+def volume_relations(problem: Problem) -> Iterator[tuple[PodClass, list[PodClass], list[VictimClass]]]:
+    """Yield each class whose volumes depend on the order, with the classes and victims involved."""
+    for r in (*volume_binding.order_sensitive(problem), *node_volume_limits.order_sensitive(problem)):
+        yield r.carrier, list(r.classes), list(r.victims)
