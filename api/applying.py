@@ -20,7 +20,7 @@ from ..reports.apply import apply_report, operations_report
 class Steps(NamedTuple):
     """The steps of an answer in each output form. `unchecked` means that the script checks no node."""
 
-    documents: list[dict[str, Any]]
+    documents: list[Mapping[str, Any]]
     report: Callable[[], RenderableType]
     script: Callable[[], str]
     warning: str = ""

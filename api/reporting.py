@@ -13,6 +13,7 @@ from ..instances.parsing.files import read_file
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.kube_version import KubeVersion
+from ..models.results.study import Study
 from ..reports.figures import draw
 from ..reports.html.reading import INSTALL, WANTED, Document, Planned, Rounds, Simulated, read_document
 from ..reports.html.timeline import timelines
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
 
 
-def read_result(path: str) -> Document | Planned:
+def read_result(path: str) -> Document:
     """Read the JSON or YAML output of a command."""
     return read_document(*load_document(path, WANTED, "one document"))
 
@@ -45,7 +46,7 @@ class Report:
 
     def __init__(
         self,
-        result: Document | Planned,
+        result: Document,
         snapshot: Snapshot | None,
         log: str | None,
         whys: Sequence[str],
@@ -71,14 +72,14 @@ class Report:
         with _report_extra("kubestow report"):
             from ..reports.html.page import changes_page, round_page, simulation_page, study_page
         match result := self._result:
-            case Planned():
-                return changes_page(result, self._snapshot)
+            case Study():
+                return study_page(result)
             case Rounds():
                 return round_page(result, self._solved, topology_key, self._proven)
             case Simulated():
                 return simulation_page(result, self._timelines)
             case _:
-                return study_page(result)
+                return changes_page(result, self._snapshot)
 
 
 def _replayed(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:

@@ -13,7 +13,7 @@ from .help import Command, CommandGroup
 from .inputs import complete_instance, detected_version_option, effort_options, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
-from .voice import observed
+from .voice import news, observed
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -107,7 +107,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
     from ..api.suites import first_run
 
     search_of(choices)  # validate before anything is read
-    with observed(0) as progress:
+    with observed(announce=news) as progress:
         solved = first_run(suite, instances, choices, scheduler_of(choices), progress)
     _print(solved.regression, printing)
     if unsolved := solved.unsolved:
@@ -140,7 +140,7 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **choi
         raise click.UsageError("--accept-worse requires --update")
     from ..api.suites import judged_suite
 
-    with observed(0) as progress:
+    with observed(announce=news) as progress:
         judged = judged_suite(suite, choices, scheduler_of(choices), progress)
     _print(judged.regression, printing)
     if update:
@@ -170,7 +170,7 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
     from ..api.suites import judged_suite
     from ..reports.regress import failures
 
-    with observed(0) as progress:
+    with observed(announce=news) as progress:
         result = judged_suite(suite, choices, scheduler_of(choices), progress).regression
     _print(result, printing)
     if not result.holds:

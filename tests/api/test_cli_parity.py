@@ -3,6 +3,7 @@
 import inspect
 import json
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -137,3 +138,12 @@ def test_signatures_list_the_search_options():
 
 def test_draining_all_nodes_at_once_gives_a_verdict():
     assert ks.drain("drain-one-order", workers=1).answer.verdict == "impossible"
+
+
+def test_check_recognises_an_applied_drain():
+    before = ks.load("drain-one-order").snapshot
+    result = ks.drain(before, ["east-1", "west-1"], workers=1)
+    moved = [step.mark for step in result.answer.steps if step.mark]
+    for gone, words in ((moved, "applied already"), (moved[:1], "no longer exists; compute")):
+        after = replace(before, pods=tuple(pod for pod in before.pods if pod.key not in gone))
+        assert words in str(ks.check(result, after).to_dict())

@@ -10,6 +10,7 @@ from support.ecosystem import nodes, pods
 
 from kubestow.api.simulations import read_scenario
 from kubestow.cli import main
+from kubestow.studies.folder import StudyFolder
 
 pytestmark = pytest.mark.parametrize("chosen, used", [(None, "1.34"), ("1.36", "1.36")])
 
@@ -52,3 +53,21 @@ def test_study(chosen, used):
     written_by("study", "s.yaml", "--into", "out")
     rows = pyarrow.parquet.read_table(next(Path("out").rglob("*.parquet")))
     assert set(rows["kubeVersion"].to_pylist()) == {used}
+
+
+def test_a_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
+    for release in (None if chosen else "1.36", chosen):
+        variant = {"name": "v"} | ({"kubeVersion": release} if release else {})
+        study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
+        Path("s.yaml").write_text(json.dumps(study))
+        written_by("study", "s.yaml", "--into", "out")
+    assert {row.kube_version for row in StudyFolder("out").of_plan()} == {used}
+
+
+def test_the_default_release_is_noted_with_an_answer_only(chosen, used):
+    Path("bare.json").write_text(json.dumps(nodes(a1x=1)))
+    flags = ["--kube-version", chosen] if chosen else []
+    result = CliRunner().invoke(main, ["solve", "bare.json", "-o", "json", *flags])
+    for text in (result.stdout, result.stderr):
+        assert text.count("1.36, as the input names no release") == (chosen is None)
+    assert CliRunner().invoke(main, ["explain", "bare.json", "missing", *flags]).stderr.count("\n") == 1
