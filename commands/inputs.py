@@ -135,17 +135,15 @@ detected_version_option = click.option(
     shell_complete=complete_kube_version,
     help="Kubernetes release: 1.33, 1.34, 1.35, 1.36 or 1.37.  [default: the cluster's, else 1.36]",
 )
+gates_option = click.option(
+    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
+)
 input_options = options(
     click.option(
         "--now", metavar="TIME", callback=parse_now, help="Time of the round.  [default: newest in the input]"
     ),
     click.option("--expand", is_flag=True, help="Create the missing pods of workloads as pending pods."),
-    click.option(
-        "--feature-gates",
-        metavar="NAME=false,...",
-        default="",
-        help="Set feature gates, such as Name=false.",
-    ),
+    gates_option,
     detected_version_option,
     click.option(
         "--scheduler-profile",

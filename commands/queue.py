@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import click
 
 from .help import Command
-from .inputs import kube_version_option, stdin_once
+from .inputs import gates_option, kube_version_option, stdin_once
 from .printing import Printing, pod_names, printing
 from .voice import note
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
-
-_GATES: Final = click.option(
-    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
-)
 
 
 @click.command(
@@ -32,7 +28,7 @@ Examples:
 )
 @click.argument("cases", nargs=-1, required=True, metavar="CASES...", callback=stdin_once)
 @printing("wide", "name", "json", names="the requeued pods", pods=True)
-@_GATES
+@gates_option
 @kube_version_option
 def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
     """Show which cluster events requeue which pods.
@@ -68,7 +64,7 @@ Examples:
 )
 @click.argument("script")
 @printing("wide", "name", "json", names="the pods still pending at the end", pods=True)
-@_GATES
+@gates_option
 @kube_version_option
 def queue(script: str, printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
     """Run a script through the scheduling queue.

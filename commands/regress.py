@@ -10,7 +10,7 @@ import click
 from .external import scheduler_of, scheduler_options
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command, CommandGroup
-from .inputs import complete_instance, detected_version_option, effort_options, search_of
+from .inputs import complete_instance, detected_version_option, effort_options, gates_option, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
 from .voice import news, observed
@@ -95,9 +95,7 @@ Examples:
 @printing("wide", "json", "yaml")
 @effort_options
 @scheduler_options
-@click.option(
-    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
-)
+@gates_option
 @detected_version_option
 def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: Any) -> None:
     """Create a suite and record its first results.

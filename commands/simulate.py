@@ -10,7 +10,7 @@ import click
 
 from ..instances.dump import DUMP_TO_FILE
 from .help import Command
-from .inputs import detected_version_option, live_cluster, tell, tell_read
+from .inputs import detected_version_option, gates_option, live_cluster, tell, tell_read
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -62,9 +62,7 @@ Your own cluster, for a scenario that says `cluster: {{files: [cluster.json]}}`:
     type=click.Path(dir_okay=False),
     help="Write metrics in Prometheus text format.",
 )
-@click.option(
-    "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
-)
+@gates_option
 @detected_version_option
 @live_options
 @printing("json", "yaml")

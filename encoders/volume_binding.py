@@ -30,6 +30,7 @@ from ..framework.volumes.claims import ANY_NODE, Unbound, claims_of
 from ..framework.volumes.offers import Wish, offers_of
 from ..framework.volumes.provisioning import provisioning
 from ..framework.volumes.uses import uses_of
+from ..models.disjoint_sets import DisjointSets
 from .family import Family, Relation, Tie
 from .terms import Terms
 
@@ -189,24 +190,18 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
 def _rivals(problem: Problem) -> list[list[PodClass]]:
     """Divide the classes that may take volumes, or share unbound claims, into those that never meet."""
     offers = offers_of(problem.cluster)
-    parent = list(range(len(problem.classes)))
-
-    def root(c: int) -> int:
-        while parent[c] != c:
-            c = parent[c]
-        return c
-
+    sets = DisjointSets(len(problem.classes))
     first: dict[object, int] = {}
     for cls in problem.classes:
         for claim in looking(problem, cls):
             volumes = (v for members in offers.groups(claim.wish).values() for v in members)
             for item in (*volumes, *([claim.key] if claim.shared else ())):
-                parent[root(cls.index)] = root(first.setdefault(item, cls.index))
+                sets.union(cls.index, first.setdefault(item, cls.index))
     rivals: dict[int, list[PodClass]] = {}
-    roots = {root(c) for c in first.values()}
+    roots = {sets.find(c) for c in first.values()}
     for cls in problem.classes:
-        if root(cls.index) in roots:
-            rivals.setdefault(root(cls.index), []).append(cls)
+        if sets.find(cls.index) in roots:
+            rivals.setdefault(sets.find(cls.index), []).append(cls)
     return list(rivals.values())
 
 

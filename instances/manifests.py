@@ -12,17 +12,12 @@ from typing import Any
 
 from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit
-from ..models.kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from ..models.kubernetes.budgets import Scales, fill_status
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.kubernetes.controllers import (
-    DaemonSet,
     Deployment,
-    Job,
-    Namespace,
     ReplicaSet,
     ReplicationController,
-    Service,
     StatefulSet,
 )
 from ..models.kubernetes.features import FeatureGates
@@ -30,28 +25,12 @@ from ..models.kubernetes.kube_version import detect_release
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
-from ..models.kubernetes.resource_api import (
-    DeviceClass,
-    DeviceTaintRule,
-    ResourceClaim,
-    ResourceClaimTemplate,
-    ResourceSlice,
-)
-from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
+from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 from ..models.kubernetes.snapshot_info import SnapshotInfo
-from ..models.kubernetes.storage import (
-    CSIDriver,
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    VolumeAttachment,
-)
 from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.memory import no_collection
 from ..models.progress import ProgressListener, unwatched
-from ..models.snapshot import Snapshot
+from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .expand import expand_controllers, unexpanded_notes
 from .gangs.translate import translated
 from .parsing.files import read_files
@@ -168,6 +147,15 @@ def _assemble(
         (info.server_version for info in objects.of(SnapshotInfo)),
         (node.status.node_info.kubelet_version for node in objects.of(Node) if node.status.node_info),
     )
+    stored: dict[str, Any] = {field: objects.of(model) for model, field in OBJECT_FIELDS.items()}
+    stored.update(
+        pods=pods,
+        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, scales, now),
+        pod_groups=tuple(admit(group, classes, file) for file, group in objects.with_files(PodGroup)),
+        composite_pod_groups=tuple(
+            admit(group, classes, file) for file, group in objects.with_files(CompositePodGroup)
+        ),
+    )
     snapshot = Snapshot(
         kube_version=release,
         release_note=release_note,
@@ -181,38 +169,7 @@ def _assemble(
             *(() if expand else unexpanded_notes(objects)),
             *(note for info in objects.of(SnapshotInfo) for note in info.notes),
         ),
-        nodes=objects.of(Node),
-        pods=pods,
-        namespaces=objects.of(Namespace),
-        priority_classes=objects.of(PriorityClass),
-        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, scales, now),
-        workloads=objects.of(Workload),
-        pod_groups=tuple(admit(group, classes, file) for file, group in objects.with_files(PodGroup)),
-        composite_pod_groups=tuple(
-            admit(group, classes, file) for file, group in objects.with_files(CompositePodGroup)
-        ),
-        services=objects.of(Service),
-        replica_sets=objects.of(ReplicaSet),
-        stateful_sets=objects.of(StatefulSet),
-        replication_controllers=objects.of(ReplicationController),
-        deployments=objects.of(Deployment),
-        jobs=objects.of(Job),
-        daemon_sets=objects.of(DaemonSet),
-        resource_slices=objects.of(ResourceSlice),
-        resource_claims=objects.of(ResourceClaim),
-        resource_claim_templates=objects.of(ResourceClaimTemplate),
-        device_classes=objects.of(DeviceClass),
-        device_taint_rules=objects.of(DeviceTaintRule),
-        persistent_volumes=objects.of(PersistentVolume),
-        persistent_volume_claims=objects.of(PersistentVolumeClaim),
-        storage_classes=objects.of(StorageClass),
-        csi_nodes=objects.of(CSINode),
-        csi_drivers=objects.of(CSIDriver),
-        csi_storage_capacities=objects.of(CSIStorageCapacity),
-        volume_attachments=objects.of(VolumeAttachment),
-        limit_ranges=objects.of(LimitRange),
-        resource_quotas=objects.of(ResourceQuota),
-        runtime_classes=objects.of(RuntimeClass),
+        **stored,
         custom_resources=objects.custom_resources(),
     )
     rejections: list[str] = []

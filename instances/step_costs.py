@@ -6,9 +6,8 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
-from .parsing.documents import the_document
+from .parsing.documents import load_document
 from .parsing.field_reader import Section
-from .parsing.files import read_file
 from .raw_objects import plain
 
 if TYPE_CHECKING:
@@ -27,8 +26,8 @@ def load_costs(path: str | Path) -> StepCosts:
     InputError
         For anything that is none.
     """
-    file, content = read_file(path, "one cost file")
-    top = Section(file, "", plain(the_document(file, content, "step costs")))
+    file, document = load_document(path, "step costs", "one cost file")
+    top = Section(file, "", plain(document))
     if top.text("kind", _KIND) != _KIND:
         raise top.fault("kind", f"must be {_KIND}")
     top.text("apiVersion", "")

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Final, get_args, get_origin, get_type_hints
 
 from .eviction_limits import EvictionLimits
 from .kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
@@ -26,6 +27,7 @@ from .kubernetes.controllers import (
 from .kubernetes.custom import CustomResource
 from .kubernetes.features import FeatureGates
 from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from .kubernetes.meta import KubeObject
 from .kubernetes.node import Node
 from .kubernetes.pod import Pod, PodTemplateSpec
 from .kubernetes.policy import PodDisruptionBudget
@@ -129,3 +131,11 @@ class Snapshot:
     resource_quotas: tuple[ResourceQuota, ...] = ()
     runtime_classes: tuple[RuntimeClass, ...] = ()
     custom_resources: tuple[CustomResource, ...] = ()
+
+
+OBJECT_FIELDS: Final[Mapping[type[KubeObject], str]] = {
+    model: name
+    for name, hint in get_type_hints(Snapshot).items()
+    if get_origin(hint) is tuple and (model := get_args(hint)[0]) not in (str, CustomResource)
+}
+"""The field of a snapshot that holds each built-in kind."""

@@ -6,41 +6,11 @@ from datetime import datetime
 from typing import Any, Final
 
 from ..framework.events.objects import ObjectStore
-from ..models.kubernetes.kinds import KINDS
 from ..models.kubernetes.meta import KubeObject
-from ..models.snapshot import Snapshot
+from ..models.snapshot import OBJECT_FIELDS, Snapshot
 
 FIELDS: Final[dict[str, str]] = {
-    "Node": "nodes",
-    "Pod": "pods",
-    "Namespace": "namespaces",
-    "PriorityClass": "priority_classes",
-    "PodDisruptionBudget": "pod_disruption_budgets",
-    "Workload": "workloads",
-    "PodGroup": "pod_groups",
-    "CompositePodGroup": "composite_pod_groups",
-    "Service": "services",
-    "ReplicaSet": "replica_sets",
-    "StatefulSet": "stateful_sets",
-    "ReplicationController": "replication_controllers",
-    "Deployment": "deployments",
-    "Job": "jobs",
-    "DaemonSet": "daemon_sets",
-    "ResourceSlice": "resource_slices",
-    "ResourceClaim": "resource_claims",
-    "ResourceClaimTemplate": "resource_claim_templates",
-    "DeviceClass": "device_classes",
-    "DeviceTaintRule": "device_taint_rules",
-    "PersistentVolume": "persistent_volumes",
-    "PersistentVolumeClaim": "persistent_volume_claims",
-    "StorageClass": "storage_classes",
-    "CSINode": "csi_nodes",
-    "CSIDriver": "csi_drivers",
-    "CSIStorageCapacity": "csi_storage_capacities",
-    "VolumeAttachment": "volume_attachments",
-    "LimitRange": "limit_ranges",
-    "ResourceQuota": "resource_quotas",
-    "RuntimeClass": "runtime_classes",
+    model.model_fields["kind"].default: name for model, name in OBJECT_FIELDS.items()
 }
 """Kind to the field of a snapshot that holds its objects."""
 
@@ -63,9 +33,7 @@ def snapshot_of_store(objects: ObjectStore, base: Snapshot, now: datetime, **oth
     **other
         Fields that hold something else.
     """
-    found: dict[str, Any] = {}
-    for kind, field in FIELDS.items():
-        model = KINDS[kind]
-        if field not in other and issubclass(model, KubeObject):
-            found[field] = tuple(objects.all(model))
+    found: dict[str, Any] = {
+        name: tuple(objects.all(model)) for model, name in OBJECT_FIELDS.items() if name not in other
+    }
     return replace(base, now=now, **found, **other)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
-from ..instances.parsing.documents import the_document
+from ..instances.parsing.documents import load_document, the_document
 from ..instances.parsing.files import read_file
 from ..instances.raw_objects import plain
 from ..models.errors import InputError
@@ -32,8 +32,8 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     InputError
         For anything that is none.
     """
-    file, content = read_file(path, "one study file")
-    raw = _plain(the_document(file, content, "a study"))
+    file, document = load_document(path, "a study", "one study file")
+    raw = _plain(document)
     if not isinstance(raw, dict) or "instances" not in raw:
         raise InputError(file, "", "instances", "required in a study file (docs/studies.md)")
     try:

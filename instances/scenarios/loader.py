@@ -15,9 +15,8 @@ from ...models.validation import check, read
 from ..clock import DEFAULT_START, EPOCH
 from ..crowds import refuse_crowds
 from ..expand import EXPAND_HINT
-from ..parsing.documents import the_document
+from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
-from ..parsing.files import read_file
 from .autoscaler import read_autoscaler
 from .cluster import read_cluster
 from .events import read_event
@@ -61,8 +60,7 @@ def load_scenario(
     InputError
         For anything that is no scenario.
     """
-    file, content = read_file(path, "one scenario")
-    document = the_document(file, content, "a scenario")
+    file, document = load_document(path, "a scenario", "one scenario")
     return _Loader(file, Path(file).parent, locate, feature_gates or FeatureGates(), cluster).scenario(
         document
     )

@@ -12,9 +12,8 @@ from ...models.kubernetes.features import OPT_IN_SINCE, FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.tiers import PREFERENCES
 from .. import catalogue
-from ..parsing.documents import the_document
+from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
-from ..parsing.files import read_file
 from ..raw_objects import plain
 
 if TYPE_CHECKING:
@@ -61,8 +60,8 @@ def load_suite(argument: str) -> Suite:
             "",
             f"is not a suite: there is no {path}; `kubestow regress init {argument}` makes one",
         )
-    file, content = read_file(path, "one suite")
-    return read_suite(file, str(known), the_document(file, content, "a suite"))
+    file, document = load_document(path, "a suite", "one suite")
+    return read_suite(file, str(known), document)
 
 
 def read_suite(file: str, known_file: str, document: Any) -> Suite:

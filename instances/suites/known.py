@@ -7,9 +7,8 @@ from typing import Any
 
 from ...models.inputs.suite import KnownInstance, KnownTier, is_beyond
 from ...models.tiers import sense_of
-from ..parsing.documents import the_document
+from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
-from ..parsing.files import read_file
 from ..raw_objects import plain
 
 SCHEDULERS = ("greedy", "optimal")
@@ -25,8 +24,8 @@ def load_known(path: str) -> dict[str, KnownInstance]:
     """
     if not Path(path).exists():
         return {}
-    file, content = read_file(path, "best known values")
-    top = Section(file, "", plain(the_document(file, content, "best known values")))
+    file, document = load_document(path, "best known values")
+    top = Section(file, "", plain(document))
     instances = top.section("instances", required=True)
     found = {name: _instance(instances.section(name)) for name in top.mapping("instances")}
     top.close()

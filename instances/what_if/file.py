@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.inputs import changes
 from ...models.inputs.changes import Change, ChangeSet
 from ...models.kubernetes.node import ZONE
-from ..parsing.documents import the_document
+from ..parsing.documents import load_document, the_document
 from ..parsing.field_reader import Section
 from ..parsing.files import read_file
 from ..raw_objects import plain
@@ -27,8 +27,8 @@ def load_changes(path: str | Path) -> ChangeSet:
     InputError
         For anything that is none.
     """
-    file, content = read_file(path, "one file of changes")
-    return read_changes(file, the_document(file, content, "changes"))
+    file, document = load_document(path, "changes", "one file of changes")
+    return read_changes(file, document)
 
 
 def read_changes(file: str, raw: Any) -> ChangeSet:

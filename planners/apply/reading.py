@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 
-from ...instances.parsing.documents import the_document
-from ...instances.parsing.files import read_file
+from ...instances.parsing.documents import load_document
 from ...models.errors import InputError
 from ...models.plan import Plan
 from ...models.plan_model import check_version
@@ -48,8 +47,7 @@ def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
 
 def read_answer(path: str) -> tuple[str, dict[str, Any]]:
     """Return a file's name and its document."""
-    file, content = read_file(path, _WANTED)
-    document = the_document(file, content, _WANTED)
+    file, document = load_document(path, _WANTED)
     check_version(file, document)
     if not isinstance(document, dict):
         raise InputError(file, "", "", f"is not {_WANTED}")

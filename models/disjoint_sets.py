@@ -1,0 +1,18 @@
+"""Union-find."""
+
+
+class DisjointSets:
+    """A partition of the integers below `size`, initially into single elements."""
+
+    def __init__(self, size: int) -> None:
+        self._parent = list(range(size))
+
+    def find(self, element: int) -> int:
+        """Return the representative of an element's set."""
+        while self._parent[element] != element:
+            element = self._parent[element]
+        return element
+
+    def union(self, first: int, second: int) -> None:
+        """Merge the sets of two elements."""
+        self._parent[self.find(first)] = self.find(second)
