@@ -51,12 +51,12 @@ class Cluster(Shown):
         snapshot = self.snapshot
         detected = [snapshot.release_note] if snapshot.release_note else []
         return (
-            *detected,
             *ignored_kinds(snapshot),
             *snapshot.notes,
             *unmodelled(snapshot),
             *missing_kinds(snapshot),
             *overlooked_parents(snapshot),
+            *detected,
         )
 
     def report(self) -> RenderableType:

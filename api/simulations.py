@@ -97,7 +97,7 @@ def _notes_of(scenario: Scenario) -> list[str]:
     if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
         without |= {"PodGroup", "CompositePodGroup"}  # they may be made on the way
     missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
-    return [*filter(None, [snapshot.release_note]), *snapshot.notes, *missing]
+    return [*snapshot.notes, *missing, *filter(None, [snapshot.release_note])]
 
 
 def _run(

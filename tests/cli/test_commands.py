@@ -147,7 +147,7 @@ def test_what_an_input_lacks_is_told_on_stderr_and_in_the_document(command, tmp_
     file.write_text(json.dumps(node) + json.dumps(pod))
     result = run(*command, str(file), *(["p"] if command == ["explain"] else []), "-o", "json")
     notes = json.loads(result.stdout)["notes"]
-    assert ["tolerationz" in notes[0], "PersistentVolumeClaims" in notes[1], len(notes)] == [True, True, 2]
+    assert ["tolerationz" in notes[0], "PersistentVolumeClaims" in notes[1], len(notes)] == [True, True, 3]
     for note in notes:  # each names the file once
         where = "" if note.startswith(f"{file}: ") else f"{file}: "
         assert f"kubestow: note: {where}{note}\n" in result.stderr

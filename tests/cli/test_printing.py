@@ -31,7 +31,9 @@ def file(tmp_path_factory):
 
 
 def run(*arguments, code=0, text=None):
-    result = CliRunner().invoke(main, arguments, input=text)
+    result = CliRunner().invoke(
+        main, arguments, input=text, default_map={arguments[0]: {"kube_version": "1.36"}}
+    )
     assert result.exit_code == code, result.output
     return result
 

@@ -335,7 +335,7 @@ def test_an_interrupted_timing_leaves_what_was_judged(suite, tmp_path, monkeypat
     def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("kubestow.studies.regress.timing.in_turns", interrupt)
+    monkeypatch.setattr("kubestow.api.suites.in_turns", interrupt)
     answer = run("check", suite, "--against", other_version(tmp_path, "exit 0"), "-q", code=130)
     assert unfolded(answer.stdout) == f"3 instances of {suite}: 3 as best known; interrupted"
 
@@ -345,7 +345,7 @@ def busy(monkeypatch):
     """This kubestow is timed as a script that works for a while."""
     script = "i=0; while [ $i -lt 60000 ]; do i=$((i+1)); done"
     ours = Installed(("sh", "-c", script), __version__)
-    monkeypatch.setattr("kubestow.studies.regress.timing.this_kubestow", lambda version: ours)
+    monkeypatch.setattr("kubestow.api.suites.this_kubestow", lambda version: ours)
 
 
 def test_a_version_that_takes_far_more_than_another_one_does_not_pass(suite, tmp_path, busy):

@@ -64,7 +64,7 @@ def test_each_plan_of_an_upgrade_is_replayed_by_the_rules_of_its_release(folder,
         seen.append((cluster.snapshot.kube_version, plan.unschedulable[0].pod))
         return reopen(cluster, plan, watch)
 
-    monkeypatch.setattr("kubestow.solver.plans.reopen.reopen", replayed)
+    monkeypatch.setattr("kubestow.api.reporting.reopen", replayed)
     page = invoke("report", str(folder / "upgrade.json"), "-o", "-").stdout
     assert seen == [("1.34", "default/waits"), ("1.36", "default/waits")]
     assert "The upgrade changes nothing here" in page

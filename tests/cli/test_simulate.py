@@ -159,7 +159,8 @@ def test_pods_whose_workloads_the_cluster_lacks_are_told(tmp_path):
     file.write_text(f"kind: Scenario\nname: s\nduration: 1s\ncluster: {{{nodes}, objects: [{pod}]}}\n")
     result = CliRunner().invoke(main, ["simulate", str(file), "-o", "json"])
     assert result.exit_code == 0
-    (note,) = (line for line in result.stderr.splitlines() if "note" in line)
+    note, release = (line for line in result.stderr.splitlines() if "note" in line)
+    assert "the input names no release" in release
     assert note.startswith(
         "kubestow: note: s: 1 pod depends on ReplicaSets, of which the input has none, so deleted"
     )

@@ -22,7 +22,9 @@ def test_placements_and_messages_match(cluster):
         cluster.add(bare(f"p{k}", cpu, priorityClassName=f"order-{k}"))
     plan = greedy(cluster)
     cluster.plane.start_scheduler()
-    assert f"using kube-scheduler {cluster.plane.release}, the release of the API server" in plan["notes"][0]
+    assert f"using kube-scheduler {cluster.plane.release}, the release of the API server" in str(
+        plan["notes"]
+    )
     cluster.await_unschedulable("p8")
     until(lambda: sum("nodeName" in pod["spec"] for pod in cluster.pods()) == 8)
     assert {b["pod"]: [b["node"]] for b in plan["bindings"]} == {

@@ -24,6 +24,7 @@ RULES = {
     "lost_counters": "counters of a device that is turned down are lost in greedy's search",
     "empty_offers": "an allocatable of 0 keeps devices from serving an extended resource",
     "oversized_unresolvable": "preemption skips a node whose allocatable is below the request",
+    "requires_csi_drivers": "VolumeLimitScaling applies to CSI drivers that do not opt in",
     "workload_cycle": "pod groups are scheduled by the rules of",
     "current_cycle": "`workloadCycle: Current` means those of",
     "whole_groups": "pods and groups that preempt evict groups of disruptionMode `all` whole",
