@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
+from ...models.disjoint_sets import DisjointSets
 from ..model.component import EMPTY, Component
 from .context import OrderContext
 from .depth_first import DfsResult, Verdict
@@ -175,13 +176,7 @@ class Sequencer:
 
     def _merged(self, assignment: Assignment) -> list[Component]:
         """Components of the assignment, joined where a victim of one makes way for a newcomer of another."""
-        parent = list(range(len(self.context.relations.components)))
-
-        def root(k: int) -> int:
-            while parent[k] != k:
-                k = parent[k]
-            return k
-
+        sets = DisjointSets(len(self.context.relations.components))
         at: dict[int, set[int]] = {}
         used: set[int] = set()
         for v in assignment.victims:
@@ -200,9 +195,10 @@ class Sequencer:
         for together in at.values():
             first, *rest = sorted(together)
             for k in rest:
-                parent[root(k)] = root(first)
+                sets.union(k, first)
         merged: dict[int, Component] = {}
         for k in sorted(used):
             component = self.context.relations.components[k]
-            merged[root(k)] = merged[root(k)] | component if root(k) in merged else component
+            root = sets.find(k)
+            merged[root] = merged[root] | component if root in merged else component
         return list(merged.values())
