@@ -100,7 +100,7 @@ def test_an_unknown_name_is_2(benchmarks):
     command = [sys.executable, "-m", "benchmarks", "nothing"]
     refused = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert refused.returncode == 2
-    assert "no benchmark 'nothing'; known are ablation, baseline" in refused.stderr
+    assert "no benchmark 'nothing'; there are ablation, baseline" in refused.stderr
 
 
 def test_tables_name_the_version_and_the_cpu(benchmarks, tmp_path):
