@@ -167,7 +167,7 @@ def test_other_spellings_of_a_time_are_refused(text):
     "text", ["2026-13-01T08:00:00Z", "2026-02-30T08:00:00Z", "9999-12-31T23:59:59-23:00"]
 )
 def test_a_time_that_does_not_exist_is_refused(text):
-    with pytest.raises(ValueError, match="does not exist"):
+    with pytest.raises(ValueError, match="not a valid date"):
         parse_timestamp(text)
 
 
