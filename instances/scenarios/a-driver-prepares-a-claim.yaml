@@ -1,6 +1,6 @@
 kind: Scenario
 name: a-driver-prepares-a-claim
-title: A wait that is nobody's fault
+title: A pod waits for its DRA driver
 story: >-
   The pod's claim has to be prepared by its driver, which takes three seconds: Reserve answers
   Pending, and when the claim is allocated the pod skips its backoff.

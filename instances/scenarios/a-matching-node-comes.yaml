@@ -1,8 +1,8 @@
 kind: Scenario
 name: a-matching-node-comes
-title: Only the node that matches wakes the pod
+title: Only a matching node requeues the pod
 story: >-
-  A pod wants a node with a disk of its own. Nodes without one come and change without waking it; a
+  A pod needs a node with a local disk. Adding or changing other nodes does not requeue it; a
   label on an existing node, and for a second pod a new node, does.
 source: "KEP-4247, Story 1"
 start: 2026-05-04T08:00:00Z

@@ -2,7 +2,7 @@ kind: Scenario
 name: autoscaler-is-down
 title: An autoscaler that does not answer
 story: >-
-  As with the sold-out zone, but nobody sets the condition. The scheduler's nodeProvisioningTimeout of
+  As with the sold-out zone, but the condition is never set. The scheduler's nodeProvisioningTimeout of
   five minutes runs out; the queue's time event, every 30 seconds, notices at 330 s.
 source: "KEP-3990, Story 2"
 start: 2026-05-04T08:00:00Z

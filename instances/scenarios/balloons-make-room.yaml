@@ -2,9 +2,9 @@ kind: Scenario
 name: balloons-make-room
 title: Balloons in one zone, none in the other
 story: >-
-  No autoscaler; a pod of negative priority keeps room free in zone b. The second replica must go to
-  zone b and preempts the balloon, which takes ten seconds to go: no fallback. The third would have to
-  go to zone c, where there is neither room nor a balloon: preemption fails, and the constraint falls
+  No autoscaler; a pod of negative priority reserves capacity in zone b. The second replica must go to
+  zone b and preempts the balloon, which takes ten seconds to stop: no fallback. The third would have to
+  go to zone c, where there is neither capacity nor a balloon: preemption fails, and the constraint falls
   back.
 source: "KEP-3990, Story 3"
 start: 2026-05-04T08:00:00Z

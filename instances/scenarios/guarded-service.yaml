@@ -1,12 +1,12 @@
 kind: Scenario
 name: guarded-service
-title: Three replicas that may not become two
+title: A guarded service must keep three replicas
 story: >-
-  A service of four replicas under a budget of at least three; nobody below priority 1000 may break
-  it. An urgent pod evicts one replica through the eviction API, and the replacement finds no room. A
+  A service of four replicas under a budget of at least three; no pod below priority 1000 may break
+  it. An urgent pod evicts one replica through the eviction API, and the replacement does not fit. A
   second urgent pod would break the budget and waits. A node is added at 60 s: the replacement and the
   urgent pod share it. Four vital pods, at the guard's value, follow: the first evicts a replica, the
-  next two take the places of the urgent pods, and the last one breaks the budget: the API refuses,
+  next two preempt the urgent pods, and the last one breaks the budget: the API refuses,
   and the replica is deleted.
 source: "KEP-4664, Story 1"
 start: 2026-05-04T08:00:00Z

@@ -2,8 +2,8 @@ kind: Scenario
 name: guarded-training-job
 title: Five workers or none
 story: >-
-  A training job of five workers under a budget of at least five. Urgent pods cannot take any of their
-  room, however long they wait; when the workers are done there is room for all.
+  A training job of five workers under a budget of at least five. Urgent pods cannot preempt any of
+  them, however long they wait; when the workers finish, all pods fit.
 source: "KEP-4664, Story 2"
 start: 2026-05-04T08:00:00Z
 duration: 3m

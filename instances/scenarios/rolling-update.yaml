@@ -2,7 +2,7 @@ kind: Scenario
 name: rolling-update
 title: A rollout under spread
 story: >-
-  Nine replicas in three zones, maxSkew 1, room for one more pod in each zone. At 30 s the image
+  Nine replicas in three zones, maxSkew 1, capacity for one more pod in each zone. At 30 s the image
   changes: one pod is surged, one may be missing. Old and new replicas count together, so that the new
   ones can end up uneven; matchLabelKeys would tell them apart.
 source: "KEP-895 and KEP-3243, Motivation"

@@ -2,7 +2,7 @@ kind: Scenario
 name: stockout-falls-back
 title: The zone that is sold out
 story: >-
-  One replica runs in zone a, the second must go to zone b, where no node has room. The autoscaler
+  One replica runs in zone a, the second must go to zone b, where every node is full. The autoscaler
   orders a machine for zone b at 10 s, the cloud answers at 40 s that there is none, and the scan at
   50 s finds no group that could help: the condition turns False, the constraint falls back, and the
   pod runs in zone a.

@@ -1,9 +1,9 @@
 kind: Scenario
 name: zone-outage
-title: A zone goes dark and comes back
+title: A zone fails and recovers
 story: >-
-  Two deployments of twelve replicas in three zones, maxSkew 1 by zone. Zone c goes dark at 60 s; its
-  pods are given up 90 s later. The dead zone still counts for the web pods: it is empty, and a fifth
+  Two deployments of twelve replicas in three zones, maxSkew 1 by zone. Zone c fails at 60 s; its
+  pods are evicted 90 s later. The dead zone still counts for the web pods: it is empty, and a fifth
   pod in zone a or b would be too many, so their replacements wait until it returns at 240 s. The api
   pods honor taints (nodeTaintsPolicy): for them zone c does not exist, and their replacements run at
   once.
