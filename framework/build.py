@@ -1,8 +1,7 @@
-"""Build the index of a snapshot: number its objects, then find which pods are alike.
+"""Build a snapshot's index: number its objects, then group equivalent pods.
 
-Two numbers of a pod come from comparing it with others: its count class (equal labels, affinity terms and
-host ports: nothing that counts pods can tell its members apart) and its class (equal to every filter and
-score too). They need what volumes ask for, which stands above the index.
+Each pod gets a count class (equal labels, affinity terms and host ports) and a class (also equivalent for
+every filter and score). Both depend on volume requirements, which are in a layer above the index.
 """
 
 from typing import TYPE_CHECKING, Final

@@ -1,1 +1,1 @@
-"""The vocabulary: Kubernetes objects as read, quantities, selectors, snapshots, rounds and plans."""
+"""Data models: Kubernetes objects, quantities, selectors, snapshots and plans."""

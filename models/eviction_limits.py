@@ -1,7 +1,6 @@
-"""Limits on what a round may evict: how many pods, how many against their budgets, and which ones never.
+"""Limits on a round's evictions: their number, budget violations and protected pods.
 
-A limit is a rule of the round, for both schedulers: a plan that breaks one is no plan. What it means beside
-the rules of Kubernetes is in docs/model.md, "Limits on evictions".
+Limits are hard constraints for both schedulers. See docs/model.md, "Limits on evictions".
 """
 
 from __future__ import annotations

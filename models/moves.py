@@ -1,7 +1,7 @@
-"""Moves of running pods: what is asked, and the steps that carry them out (docs/model.md, "Moves").
+"""Options and steps for moving running pods (docs/model.md, "Moves").
 
-A move of v is three steps: v is marked, v leaves, and v', which v's controller makes in its place, is bound
-to another node. Whether a pod may move is `framework.rules.movable`.
+A move has three steps: the pod is marked for eviction, it leaves, and its replacement is bound to another
+node. `framework.rules.movable` decides which pods may move.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The plan: what a round decides, in the words and the shape of the JSON contract.
+"""The plan document: a round's decisions in the JSON output format.
 
-Every model here is frozen; ``model_dump(by_alias=True)`` is the document that `kubestow solve -o json`
-prints. A value never travels without its bound (`Tier`).
+Models are frozen; ``model_dump(by_alias=True)`` is the output of `kubestow solve -o json`. Every value is
+reported with its bound (`Tier`).
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""The objects of the API that a plan touches, as the round saw them: what carrying it out takes.
+"""The API objects that a plan affects, with the details needed to apply it (docs/apply.md).
 
-A plan names pods, nodes and claims; an API server also wants to know which pod of that name is meant (its
-uid), what a claim's status is to say, and which volume a claim takes. All of that is in one place, beside the
-lists that say what the plan decides (docs/apply.md). A uid is empty where the input has none.
+Besides names, API requests need pod UIDs, new claim statuses and the volume of each claim. A UID is empty if
+the input has none.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What a search knew at a moment: the value and the bound of a tier (docs/output.md)."""
+"""A tier's incumbent and bound at one time during the search (docs/output.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The racks, zones or other domains of a cluster after a round: who is where, and which devices are taken.
+"""Pods and allocated devices after a round, grouped by rack, zone or another domain.
 
 `model_dump(by_alias=True)` is what `kubestow solve --show topology -o json` adds to the plan.
 """

@@ -1,13 +1,13 @@
-"""Reserve and PreBind: when a pod that passed every filter is still not bound.
+"""Reserve and PreBind: cases in which a pod passes every filter but is not bound.
 
-With the default profile nothing fails here that Filter let pass. A profile that switches a plugin off at
-some of its points may leave it without what it would have written down before:
+With the default profile, neither fails after Filter passes. A profile that disables a plugin at only some
+extension points can leave it without its cycle state:
 
-- PreFilter off, Reserve or PreBind on: VolumeBinding and DynamicResources find no state, whatever it is for;
-- VolumeBinding with PreBind and without Reserve: it waits for bindings that were never assumed, so that a pod
-  passes only if Filter looked at it and all its claims are bound;
-- DynamicResources with Reserve or PreBind, but without Filter: nothing was chosen for claims that are not
-  allocated yet, and without Reserve PreBind has nothing to write down for them.
+- PreFilter off, Reserve or PreBind on: VolumeBinding and DynamicResources find no state for any pod;
+- VolumeBinding with PreBind but not Reserve: it waits for bindings that were never assumed, so a pod passes
+  only if Filter ran and all its claims are bound;
+- DynamicResources with Reserve or PreBind but not Filter: no devices were chosen for unallocated claims, and
+  without Reserve, PreBind has nothing to write for them.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding (Reserve, PreBind), plugins/dynamicresources (Reserve,
 PreBind; the API server refuses a reservation of a claim that is not allocated).

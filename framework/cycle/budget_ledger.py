@@ -1,8 +1,7 @@
-"""What is left of the disruption budgets while a round goes on.
+"""The remaining disruptions of each PodDisruptionBudget during a round.
 
-Within a pass a budget stays what its status says, except that guarded victims (KEP-4664) draw on it at once:
-they are evicted, not deleted, and an eviction is paid for when it is granted. All other victims are paid for
-when the pass is over.
+Guarded victims (KEP-4664) are charged immediately, because they go through the Eviction API. Other victims
+are deleted, and are charged at the end of the pass.
 """
 
 from collections.abc import Iterable
@@ -34,7 +33,7 @@ class Ledger:
     allowed : list of int
         How many more disruptions each budget takes, by `Budget.index`; never below 0.
     allowance : EvictionAllowance or None
-        What the limits on evictions leave; None where there are none.
+        The remaining eviction limits; None if there are none.
     """
 
     __slots__ = ("_budget_of", "_cluster", "_paid", "_series", "allowance", "allowed")

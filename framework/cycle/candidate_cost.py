@@ -34,7 +34,7 @@ class Candidate:
 
 
 class CandidateCost(NamedTuple):
-    """What a candidate costs; the smallest is the best.
+    """The cost of a preemption candidate; lower is better.
 
     Attributes
     ----------
@@ -45,11 +45,11 @@ class CandidateCost(NamedTuple):
     sum : int
         Over the victims' priorities, each with `OFFSET` added.
     victims : int
-        How many they are.
+        The number of victims.
     start : int
         When the first of the most important victims started, in microseconds, negative: later is better.
     name : int
-        The place of the node's name.
+        The rank of the node's name.
     """
 
     violations: int

@@ -1,8 +1,7 @@
-"""What one class of pods found on every node, kept from one cycle to the next.
+"""Per-node filter and score results of a pod class, cached across cycles.
 
-Identical pods come one after another, and a cycle changes one node: what the filters and scorers say that
-look at a node and its pods alone is kept by node and asked again only where something has changed. Filters
-and scorers that look at pods anywhere are asked in every cycle; their cost is that of a few arrays.
+Identical pods are scheduled consecutively, and a cycle changes one node. Node-local plugins are therefore
+rerun only on changed nodes. Cluster-wide plugins run in every cycle, at the cost of a few array operations.
 """
 
 from collections.abc import Iterable
@@ -34,18 +33,17 @@ _FEW: Final = 64
 
 
 class ClassView:
-    """One class of pods on every node.
+    """The cached results of one pod class on every node.
 
     Attributes
     ----------
     order : int64[N]
-        Grows with the sum of the weighted scores that do not depend on other nodes, and where that is equal
-        towards the smallest name; the nodes that do not pass every filter that looks at nothing but the node
-        and its pods are last.
+        A ranking by the weighted sum of node-local scores, with ties favouring the smallest name. Nodes that
+        fail a node-local filter rank last.
     relative : list of ScorePlugin
-        The scorers whose scores do, in the profile's order.
+        The score plugins that depend on other nodes, in profile order.
     error : Status or None
-        What ends the cycle where there is a choice of nodes.
+        An error that ends the cycle if several nodes are feasible.
     """
 
     __slots__ = (

@@ -1,4 +1,4 @@
-"""One scheduling cycle: a pod is filtered, scored and bound, or room is made for it, or it waits.
+"""One scheduling cycle: filter, score and bind a pod, or else try preemption.
 
 Every tie that kube-scheduler breaks at random goes to the smallest node name, and every node is scored.
 Binding (DefaultBinder) is `apply`, with what DynamicResources has reserved.
@@ -37,7 +37,7 @@ _NO_NODES: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 @dataclass(slots=True)
 class Cycle:
-    """What happened to one pod.
+    """The result of one pod's cycle.
 
     Attributes
     ----------
@@ -53,7 +53,7 @@ class Cycle:
     node : int
         Where it was bound or nominated, -1 for nowhere.
     preemption : Preemption or None
-        What PostFilter found, where it looked.
+        The result of PostFilter, if it ran.
     post_filter : tuple of str
         PostFilter's messages before preemption's.
     error : str
@@ -63,11 +63,11 @@ class Cycle:
     within : bool[N] or None
         The nodes that were looked at (a pod group's placement); None for all.
     allocations : mapping
-        The devices that a bound pod brings along, by claim.
+        The devices allocated to a bound pod, by claim.
     deallocated : str
         The claim that PostFilter frees, empty for none.
     brief : bool
-        Whether verdicts and scores were not written down one by one; `complete` does that.
+        Whether per-node verdicts and scores were omitted; `complete` adds them.
     """
 
     pod: int

@@ -21,9 +21,9 @@ class CycleState:
     entries : list of (plugin, data)
         The plugins that filter, in order; skipped ones are left out.
     outside : bool[N] or None
-        Nodes that are not looked at.
+        Nodes that are excluded from filtering.
     in_turn : bool
-        Whether any of the plugins is asked in its turn only.
+        Whether any plugin runs only on nodes that passed the earlier ones.
     """
 
     __slots__ = ("entries", "in_turn", "outside", "pod", "rejected")

@@ -1,11 +1,10 @@
-"""Preemption's dry runs on many nodes at once, for the nodes where everything is a matter of room.
+"""Vectorised preemption dry runs for nodes on which only capacity matters.
 
-A node is *plain* for a preemptor when no pod that could leave it matters to any filter other than
-NodeResourcesFit, no pod there is guarded or spared, and none is under two budgets. Then the other filters
-answer the same throughout, beside the pods nominated to the node and without them, and putting pods back is
-arithmetic: rank by rank, all nodes take back their next pod where the preemptor still has room. The outcome
-is that of `preemption.dry_run` node by node, which remains the one for all other nodes except *hopeless*
-ones: rejected even when all have left.
+A node is *plain* for a preemptor if no potential victim affects a filter other than NodeResourcesFit, is
+guarded or protected, or has two budgets. The other filters are then constant, with and without nominated
+pods, and reprieving is arithmetic: rank by rank, each node reprieves its next pod if the preemptor still
+fits. The result equals that of `preemption.dry_run`, which handles all other nodes except *hopeless* ones:
+those that reject the pod even without any potential victim.
 """
 
 from typing import TYPE_CHECKING, Final

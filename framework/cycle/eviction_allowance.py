@@ -1,9 +1,8 @@
-"""What the limits on evictions leave for the rest of a round (`models.eviction_limits`).
+"""The remaining eviction limits of a round (`models.eviction_limits`).
 
-kube-scheduler knows no such limits: greedy under them is kube-scheduler's algorithm of which a preemption
-that would break one is not made. A victim counts as violating where one of its budgets has nothing left after
-the victims before it: those that do not count fit every budget, so a plan never has more violating ones.
-Source: docs/model.md, "Limits on evictions".
+kube-scheduler has no such limits, so greedy skips any preemption that would exceed one. A victim counts as
+violating if earlier victims exhausted one of its budgets. The others fit every budget, so this is an upper
+bound on the plan's violations. Source: docs/model.md, "Limits on evictions".
 """
 
 from collections.abc import Iterable
@@ -26,9 +25,9 @@ class EvictionAllowance:
     evictions, violations : int or None
         How many more there may be of each; None where that is not limited.
     left : list of int
-        What the victims so far leave of each budget, by `Budget.index`.
+        The remaining disruptions of each budget, by `Budget.index`.
     gone : set of int
-        Who has been counted.
+        The victims counted so far.
     """
 
     cluster: "Cluster"

@@ -1,8 +1,7 @@
-"""What classes of pods have found on nodes, by what a node offers and what is taken of it.
+"""Cached results of pod classes, keyed by a node's allocatable and requested resources.
 
-In a cluster in which few kinds of pods come and go, nodes are again and again as some node was before. An
-answer that depends on nothing else about the node is looked up then. What a node has is read once after a
-change, for all classes.
+With few kinds of pods, node loads recur often, so results that depend only on the load can be reused. A
+node's load is read once per change, for all classes.
 """
 
 from collections.abc import Callable, Sequence

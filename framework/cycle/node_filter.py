@@ -1,9 +1,8 @@
-"""One node under study: filters asked again and again while pods come to it and go from it.
+"""Repeated filtering of one node while pods are added and removed.
 
-Preemption's dry runs and the pass with nominated pods work on this copy; the state itself stays as it is.
-What changes is what upstream changes: the node, and through AddPod and RemovePod the plugins' own counts.
-Those hooks look neither at whether a pod terminates nor at whether a spread selector asks for nothing; that
-is upstream's.
+Preemption dry runs and the nominated-pod pass use this copy and leave the state unchanged. As upstream, it
+updates the node and, through AddPod and RemovePod, the plugins' counts. Like upstream's, these hooks check
+neither for terminating pods nor for empty spread selectors.
 """
 
 from typing import TYPE_CHECKING, Any

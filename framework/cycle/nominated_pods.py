@@ -1,9 +1,8 @@
-"""What nominated pods change for another pod's filters: it must pass with them there, and without.
+"""Filtering with nominated pods: a pod must pass both with and without them.
 
-Where those nominated to a node matter to no filter but NodeResourcesFit, all other filters answer the same
-both times, and NodeResourcesFit rejects more with them than without: both passes are one look at the room
-that is left, for all such nodes at once. On the other nodes, the *mixed* ones, each filter is asked about all
-of them at once where it can be (`FilterPlugin.judge_after`); else they are asked one by one (`node_filter`).
+If a node's nominated pods affect only NodeResourcesFit, the pass with them is the stricter one, so one
+vectorised capacity check covers both. The other, *mixed* nodes are filtered in bulk if the plugins support it
+(`FilterPlugin.judge_after`), and otherwise one by one (`node_filter`).
 
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go (RunFilterPluginsWithNominatedPods).
 """
@@ -75,7 +74,7 @@ class Judged(NamedTuple):
 
 
 class NominatedPods:
-    """The pods that one pod must leave room for, in one state.
+    """The nominated pods whose capacity one pod must respect, in one state.
 
     Parameters
     ----------

@@ -1,8 +1,8 @@
-"""DefaultPreemption: makes room for a pod by evicting less important ones.
+"""DefaultPreemption: evict lower-priority pods so that a pod fits.
 
-For each node that Filter rejected but might take the pod: without all pods of lower priority, does it fit?
-Then as many of them as possible are put back, those whose eviction would break a budget first, each time the
-most important first; a pod that cannot stay is a victim. The node with the least cost wins.
+On each rejected node on which preemption may help, remove all lower-priority pods. If the preemptor then
+fits, reprieve as many as possible: first those whose eviction would violate a budget, then the others, each
+by descending importance. The rest are victims. The node with the lowest cost wins.
 
 Sources: kube-scheduler 1.34.1 framework/preemption/preemption.go,
 plugins/defaultpreemption/default_preemption.go; KEP-4664 for the guard.
@@ -50,22 +50,22 @@ NO_EVICTIONS: Final = "skipped: evictions are disabled."
 
 @dataclass(slots=True)
 class Preemption:
-    """The outcome of one attempt to make room.
+    """The outcome of one preemption attempt.
 
     Attributes
     ----------
     best : Candidate or None
         The node chosen.
     ineligible : str
-        Why the pod may not look for victims; then its nomination stays.
+        Why the pod may not preempt; it then keeps its nomination.
     limited : str
-        Why it is not made although it may be: limits on evictions (`models.eviction_limits`).
+        Why eviction limits (`models.eviction_limits`) prevent the preemption.
     failed : dict
-        The statuses of nodes that are no candidates although they were tried, as far as worked out.
+        The statuses computed so far for nodes that were tried and failed.
     judged : bool[N]
-        The nodes of which it is only known that they are none. Every other node was not worth trying.
+        Failed nodes whose status is not yet computed. The remaining nodes were not worth trying.
     retry : callable
-        Works out the status of such a node, while the state is what it was.
+        Computes the status of such a node; valid until the state changes.
     """
 
     best: Candidate | None = None

@@ -1,7 +1,7 @@
-"""Nodes where no eviction helps, found by filters that can judge many nodes at once after pods left them.
+"""Bulk detection of nodes on which preemption cannot help.
 
-Preemption's dry run of such a node ends before any pod is put back: with all pods of lower priority gone, the
-preemptor is rejected beside the pods nominated to the node, or without them.
+Such a node rejects the preemptor, with or without nominated pods, even after all lower-priority pods are
+removed. Its dry run would end before any reprieve.
 """
 
 from collections.abc import Sequence

@@ -1,11 +1,10 @@
-"""Dry runs on plain nodes as far as room goes, kept from one attempt of a class of pods to the next.
+"""Capacity-only dry runs on plain nodes, cached across the attempts of a pod class.
 
-Pods of one class preempt one after another, and between two attempts a node or two have changed. What room
-alone decides about a node is kept here: whether the preemptor fits there once all pods of lower priority have
-left, beside the pods nominated to the node, and what its victims cost. It is worked out again where pods or
-nominations of a node have changed, everywhere once a budget has paid, and never before a node is asked about.
+Pods of one class preempt consecutively, and few nodes change in between. The cache holds whether the
+preemptor fits with the nominated pods once all lower-priority pods are gone, and the victims' cost. It is
+recomputed lazily: for a node whose pods or nominations changed, and for all nodes after a budget is charged.
 
-Arrays over victims-to-be are flat: those of the first node, the most important first, then the next node's.
+Arrays of potential victims are flat, ordered by node and then by descending importance.
 """
 
 from dataclasses import dataclass
@@ -98,7 +97,7 @@ class _Tried(NamedTuple):
 
 
 class RoomRuns:
-    """The dry runs of one class of preemptors, as far as room decides.
+    """The capacity-only dry runs of one preemptor class.
 
     Attributes
     ----------
@@ -106,7 +105,7 @@ class RoomRuns:
         The nodes where none of the pods that could leave matters to another filter, is guarded or spared, or
         is under two budgets.
     fits : bool[N]
-        The nodes that have pods of lower priority, and room for the preemptor without them.
+        Nodes that have lower-priority pods and fit the preemptor without them.
     evicts : bool[N]
         The plain ones of these where not all pods can stay.
     costs : int64[6, N]

@@ -1,4 +1,4 @@
-"""What PreFilter finds for one class of pods wherever pods are, so that it is asked once."""
+"""Cached PreFilter results of a pod class that do not depend on the state."""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
@@ -24,9 +24,9 @@ class Settled:
     outside : bool[N] or None
         The nodes that are not looked at.
     learnt : mapping
-        Data by plugin, of those that find the same wherever pods are.
+        The data of each state-independent plugin.
     moving : list of FilterPlugin
-        The plugins that find another thing as pods come and go, in their order.
+        The state-dependent plugins, in order.
     """
 
     __slots__ = ("_filters", "_learnt", "_patterns", "moving", "outside")

@@ -1,4 +1,4 @@
-"""A node's verdict, where it is not the place of the filter that rejected it."""
+"""Special verdicts of a node, other than the index of a rejecting filter."""
 
 from typing import Final
 

@@ -1,9 +1,9 @@
-"""Groups that are evicted whole: from 1.37 on such a group is one victim, of pods and of groups.
+"""Groups that are evicted as a whole: from 1.37, one victim for both pod and group preemption.
 
-A group of disruptionMode `all`, or the topmost group of groups of that mode above a pod, has the highest of
-its own priority and its pods' priorities. Where it goes,
-all its pods on nodes go, also those that need not make room; where it stays, its pods on the node are put
-back together. Where a pod preempts, filters see the node alone, as ever.
+The unit is a group with disruptionMode `all`, or the topmost composite group with that mode. Its priority is
+the maximum of its own and its pods'. Evicting it removes all its bound pods, even those that free no needed
+capacity; reprieving it restores its pods on the node together. For a pod preemptor, filters still see only
+the candidate node.
 
 Source: KEP-5710, "Workload-aware preemption"; KEP-6012, "Integration with workload-aware preemption".
 """

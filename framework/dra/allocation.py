@@ -22,7 +22,7 @@ _NAME: Final = "metadata.name"
 
 
 class Pick(NamedTuple):
-    """A device chosen for a want, and what it takes of a shared device's capacities (else None)."""
+    """A device chosen for a request, with the capacity consumed if it is shared (else None)."""
 
     want: Want
     device: Device

@@ -1,8 +1,7 @@
-"""What the allocator answers to the same claims on every node, asked again only where something has changed.
+"""Per-node allocator results, cached for equivalent claims of any pod.
 
-Claims that ask for the same share their answers, whichever pods they belong to. An answer depends on the
-devices that the node reaches and on what is taken of them; each change of a pool has a stamp of its own, so
-the newest stamp among the node's pools says whether an answer still holds.
+A result depends on the node's accessible devices and their usage. Each change to a pool gets a new stamp, so
+the newest stamp among a node's pools shows whether the result is still valid.
 """
 
 from collections.abc import Sequence

@@ -1,9 +1,8 @@
-"""What becomes of a claim whose devices bind under conditions (KEP-5007).
+"""Device binding conditions (KEP-5007).
 
-A device may name conditions of its claim's status that have to be true before a pod with it is bound, and
-others of which none may be.  Waiting for them is PreBind's and takes time; a round sees what has come of it:
-an allocation that failed, or that has waited too long, is as good as out of reach from every node, so that
-PostFilter may give its devices back.
+A device may list claim conditions that must be true before its pod is bound, and failure conditions that must
+not be. PreBind waits for them, but a round sees only the outcome: a failed or timed-out allocation is
+inaccessible from every node, so that PostFilter may deallocate it.
 
 Source: kube-scheduler 1.36.2 plugins/dynamicresources (isClaimReadyForBinding, isClaimTimeout).
 """

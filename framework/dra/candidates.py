@@ -1,7 +1,7 @@
-"""The devices of a view that selectors take, in order, found once for each selection and view.
+"""The devices of a view that match a selection, in order and cached.
 
-Selectors are asked about every device at once, but an error among the answers waits in its place: it only
-counts for a search that comes so far, as upstream's does.
+Selectors are evaluated on all devices at once, but errors are deferred: as upstream, one counts only if the
+search reaches that device.
 """
 
 from collections.abc import Iterator
@@ -12,9 +12,9 @@ from .selection import Refusal, Selection
 
 
 class Candidate(NamedTuple):
-    """A device that is taken, or the error in which a search ends that gets here.
+    """A matching device, or an error that ends a search which reaches it.
 
-    With an error, `device` is the one that it is about: in use, it is not looked at. None: it is the pool's.
+    An error is skipped if its `device` is in use. A pool's error has no device.
     """
 
     device: Device | None

@@ -1,11 +1,10 @@
-"""Judges allocations by the rules of the API, for whoever made them.
+"""Validate allocations against the API's rules, independently of the allocator.
 
-It works on the objects as served, and shares nothing with the allocator but the CEL runtime and the form of
-an answer; so what one of the two gets wrong, the other finds.
+The checker reads the API objects directly and shares only the CEL runtime and result types with the
+allocator, so each catches the other's errors.
 
-Of each new allocation it is checked which devices serve which request, whether selectors, taints and
-constraints allow them and whether the nodes reach them; of all allocations together, whether devices,
-capacities and counters suffice (`checker_sums`).
+For each new allocation it checks requests, selectors, taints, constraints and node access. `checker_sums`
+checks devices, capacities and counters across all allocations.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -52,7 +51,7 @@ def faults(
 
 
 class Checker:
-    """Judges allocations of one snapshot.
+    """Validates allocations of one snapshot.
 
     Attributes
     ----------

@@ -1,6 +1,6 @@
-"""The checker's look at pools: which slices a node sees of each, whether all are there and fit together.
+"""The checker's view of pools: the slices visible to a node, their completeness and consistency.
 
-Written from what the API says about pools, apart from the allocator's `pools`.
+Written from the API documentation, independently of the allocator's `pools`.
 """
 
 from collections import Counter

@@ -1,4 +1,4 @@
-"""The checker's look at devices: which of them a node reaches, and whether a request may have them."""
+"""The checker's view of devices: node access, and eligibility for a request."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -180,7 +180,7 @@ class ServedDevices:
 
 
 class Reach:
-    """From which nodes devices are served and which nodes selectors take, each found out once.
+    """Cached node sets of devices and node selectors.
 
     Parameters
     ----------

@@ -1,7 +1,6 @@
-"""What claims ask for, in the form in which the allocator reads it.
+"""Claim requests in the allocator's representation.
 
-Claims whose `spec.devices` say the same share one `ClaimSpec`; a name appears in it only where it is part of
-a text.
+Claims with equal `spec.devices` share one `ClaimSpec`, which contains names only in messages.
 
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (validateDeviceRequest).
 """
@@ -45,7 +44,7 @@ class Want:
     asked : dict
         Capacity requests.
     fault : Refusal or None
-        Why the allocator refuses it unseen.
+        Why the allocator rejects it without a search.
     """
 
     name: str
@@ -75,7 +74,7 @@ class Want:
 
 @dataclass(slots=True, eq=False)
 class Request:
-    """A request: one want, or the first of several that can be had."""
+    """A request: one `Want`, or the first satisfiable one of several."""
 
     name: str
     wants: tuple[Want, ...]
@@ -105,16 +104,16 @@ class Constraint:
 
 @dataclass(slots=True, eq=False)
 class ClaimSpec:
-    """The requests and constraints of claims that say the same.
+    """The requests and constraints shared by equivalent claims.
 
     Attributes
     ----------
     number : int
         Equal for equal claims.
     constraint_fault : Refusal or None
-        A constraint that says nothing (or whose gate is off).
+        The error for an empty or feature-gated constraint.
     found : dict
-        What others derived from it, by their own keys.
+        A cache of derived data.
     """
 
     number: int

@@ -1,7 +1,7 @@
-"""The constraints of a claim while its devices are chosen: a device is added, and taken out on the way back.
+"""Incremental checking of a claim's constraints during backtracking.
 
-An attribute may have several values (KEP-5491): devices match that have one in common, and are distinct where
-no two of them have.
+An attribute may have several values (KEP-5491): devices match if all share a value, and are distinct if no
+two do.
 
 Source: k8s.io/dynamic-resource-allocation/structured (matchAttributeConstraint). `distinctAttribute` has the
 meaning that the API documents: all values differ pairwise.

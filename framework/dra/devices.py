@@ -13,7 +13,7 @@ from .counters import CounterScope
 
 
 class DeviceId(NamedTuple):
-    """What an allocation names."""
+    """The driver, pool and name of a device."""
 
     driver: str
     pool: str
@@ -50,7 +50,7 @@ def elements(attribute: Attribute | None) -> frozenset[Attribute]:
 
 @dataclass(slots=True, eq=False)
 class Slice:
-    """A slice that takes part.
+    """A ResourceSlice that the allocator considers.
 
     Attributes
     ----------
@@ -145,12 +145,11 @@ class Pool:
     number : int
         Equal for the views of one pool from different nodes.
     devices : tuple of Device
-        Those of the highest generation that the node sees, in order; none where what is missing or wrong
-        keeps them back.
+        The visible devices of the highest generation, in order; none if the pool is unusable.
     incomplete : bool
         Whether slices are missing.
     invalid : str
-        What is wrong with it, empty where nothing is.
+        Why the pool is invalid; empty if it is valid.
     """
 
     number: int
@@ -173,9 +172,9 @@ class View:
     node : int
         One of these nodes.
     tolerant : bool
-        Whether invalid pools are passed over; else a search that comes to one ends in an error.
+        Whether invalid pools are skipped; otherwise reaching one is an error.
     found : dict
-        What others derived from the view, by their own keys.
+        A cache of derived data.
     """
 
     pools: tuple[Pool, ...]

@@ -1,7 +1,6 @@
-"""Everything about devices and claims in a cluster, made once.
+"""The index of a cluster's devices and claims.
 
-Selectors are compiled when a pod needs devices; a cluster whose claims only belong to running pods never gets
-there.
+Selectors are compiled only when a pod needs devices, so never if all claims belong to running pods.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -37,7 +36,7 @@ Consumer = int | str
 
 
 class DeviceIndex:
-    """See the module's docstring.
+    """The claims, classes and devices of one cluster.
 
     Attributes
     ----------

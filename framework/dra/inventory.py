@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Inventory:
-    """See the module's docstring.
+    """The devices and pools of one cluster.
 
     Attributes
     ----------
@@ -43,7 +43,7 @@ class Inventory:
     pool_of : list of int
         Pool number by identity; at least `n_pools` for a pool that only an allocation names.
     fault : str
-        Why no node's pools can be told (a node selector that cannot be parsed); empty where they can.
+        Why pools cannot be determined (an unparsable node selector); empty otherwise.
     """
 
     def __init__(self, cluster: "Cluster") -> None:

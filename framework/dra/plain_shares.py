@@ -1,10 +1,10 @@
-"""Shares of a node's devices for one request, found without a search.
+"""A fast path that allocates device shares without a search.
 
-Where a pod has one claim with one request, for a number of shared devices of one capacity each and without
-constraints, a device is in the way of no other: the first devices in order that have room are the answer of
-`search`, and where they are too few there is none. Everything else is left to it, also what it might give up.
+It applies to one unconstrained claim with one request for shared, single-capacity devices. Such devices are
+independent, so `search` would return the first ones with enough capacity, or fail if there are too few. All
+other cases, including those that could time out, go to `search`.
 
-What a claim may have of a node's devices is read once for all nodes with like devices.
+Eligible devices are computed once for nodes with equivalent devices.
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -27,7 +27,7 @@ MOST_DEVICES: Final = 12
 
 
 class Share(NamedTuple):
-    """What a want takes of a device.
+    """The share of a device that a request consumes.
 
     Attributes
     ----------
@@ -48,7 +48,7 @@ class Share(NamedTuple):
 
 
 class Shares(NamedTuple):
-    """The devices that can give a want its share, in order."""
+    """The devices that can provide a request's share, in order."""
 
     want: Want
     devices: "tuple[Share, ...]"

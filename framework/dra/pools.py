@@ -1,13 +1,13 @@
-"""What a node sees of the pools: which devices count, whether slices are missing, and what is wrong.
+"""A node's view of the pools: usable devices, missing slices and errors.
 
-Of the slices that match a node only those of a pool's highest generation count.  Which slices say whether
-the pool is complete, and what a fault means, depends on the release:
+Only matching slices of a pool's highest generation count. Completeness and error handling depend on the
+release:
 
-- `PoolsSeen` (1.34): those that match the node.  A pool that keeps its counters in slices of their own is
-  counted over all nodes, as the releases that know this layout do.
-- `WholePools` (from 1.35 on): those of all nodes, where the node sees too few.  A pool that lacks slices, or
-  in which devices anywhere take from counters that nobody published, has no devices to give; one that is
-  being replaced on other nodes is left out.
+- `PoolsSeen` (1.34) counts the slices that match the node. A pool with separate counter slices is counted
+  over all nodes, as in the releases that support this layout.
+- `WholePools` (from 1.35) counts the slices of all nodes if the node sees too few. A pool with missing slices
+  or references to unpublished counters offers no devices. One that is being replaced on other nodes is
+  skipped.
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_stable.go, pools_incubating.go).
 """

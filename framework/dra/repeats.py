@@ -1,7 +1,6 @@
-"""How many pods that each ask for the same claims get their devices on a node, one after another.
+"""Count how many pods with equivalent claims can be allocated on a node in succession.
 
-Where no other node reaches a node's pools, what happens elsewhere changes nothing there: nodes can be looked
-at one by one, and their numbers add up.
+Nodes whose pools are node-local are independent, so their counts add up.
 """
 
 from typing import TYPE_CHECKING, Final
@@ -20,7 +19,7 @@ _SERVED: Final = "served"
 
 
 class Repeats:
-    """How often the same claims find devices, by node; asked again only where something has changed.
+    """Per-node allocation counts for equivalent claims, recomputed only after changes.
 
     Parameters
     ----------

@@ -1,8 +1,7 @@
-"""Whether the allocator could have chosen given devices, for a pod on a node, as things stand.
+"""Check whether the allocator could have chosen given devices for a pod on a node.
 
-Its own rules are followed along an answer instead of a search for one: devices in the order of claims and
-requests, each with the rules of `trial`; a request for all devices has every device that matches and has
-room.
+Instead of searching, it applies the rules of `trial` to the given devices, in claim and request order. A
+request for all devices must have every matching device with enough capacity.
 """
 
 from collections.abc import Mapping, Sequence

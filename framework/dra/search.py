@@ -1,11 +1,10 @@
 """The allocator: devices for all claims of a pod at once, on one node.
 
-Depth first in a fixed order: claims as the pod lists them, requests as the claim lists them, alternatives in
-order, then device after device; candidates in the order of pools, slices and devices. The first full answer
-counts.
+A depth-first search over claims, requests, alternatives and devices, each in listed order, with candidates
+ordered by pool, slice and device. It returns the first complete allocation, which is upstream's.
 
-That answer is upstream's. Two kinds of detours are left out, since they cannot lead to it: the devices of one
-want in another order than the candidates', and a device just like one with which everything failed before.
+Two symmetric branches are pruned without changing the result: permutations of one request's devices, and
+devices equivalent to one that already failed.
 
 Releases differ in two points (`Manner`): whether a request may have several shares of one device, and whether
 counters are lost on the way (`trial`).
@@ -31,7 +30,7 @@ MOST_STEPS: Final = 1_000_000
 
 
 class SearchError(Exception):
-    """An attempt that ends in an error: `claim` is the place of the claim that it is about."""
+    """An allocator error; `claim` is the index of the affected claim."""
 
     def __init__(self, claim: int, refusal: Refusal) -> None:
         super().__init__(refusal.text)
@@ -40,7 +39,7 @@ class SearchError(Exception):
 
 
 class SearchTimeout(Exception):
-    """A search that was given up."""
+    """A search that exceeded its limit."""
 
 
 class FaultyPools(Exception):

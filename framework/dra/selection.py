@@ -1,7 +1,7 @@
-"""Which devices the selectors of a class and of a request take.
+"""The devices that match the selectors of a class and a request.
 
-Every distinct expression is compiled once, and asked once about each distinct content of a device. A
-`Selection` is a class's selectors followed by a request's own; requests that say the same share one.
+Each distinct expression is compiled once and evaluated once per distinct device content. A `Selection` is a
+class's selectors followed by a request's; equivalent requests share one.
 
 Source: k8s.io/dynamic-resource-allocation/structured (selectorsMatch).
 """

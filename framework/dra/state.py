@@ -1,8 +1,7 @@
-"""Which claims are allocated, for whom they are reserved, and what that takes: devices in `State`.
+"""The DRA part of `State`: claim allocations, reservations and device usage.
 
-Allocations and reservations of the input hold from the start. A pod that is placed reserves its claims; a pod
-that leaves gives them back, and a claim that is reserved for nobody any more is deallocated, as the claim
-controller does.
+It starts from the input's allocations and reservations. Placing a pod reserves its claims, and removing it
+releases them. As in the claim controller, a claim without consumers is deallocated.
 
 Source: KEP-4381; pkg/scheduler/framework/plugins/dynamicresources (allocateddevices.go),
 pkg/controller/resourceclaim.
@@ -31,7 +30,7 @@ _stamps = count(1)
 
 
 class ClaimState:
-    """See the module's docstring.
+    """The current allocations and reservations.
 
     Attributes
     ----------
@@ -42,8 +41,7 @@ class ClaimState:
     left_over : frozenset of str
         Claims that were made for extended resources before the round.
     stamps : int64[pools + 1]
-        For each pool of the inventory a number that is new, and larger, after every change of what is taken
-        of it; the last entry is 0.
+        A version for each pool that increases when its usage changes; the last entry is 0.
     """
 
     __slots__ = (

@@ -1,11 +1,11 @@
-"""What one search has chosen so far, on top of what other claims hold; a choice is made and taken back.
+"""The partial allocation of one search, on top of other claims' usage, with undo.
 
-A device of its own belongs to one claim; `adminAccess` looks past other claims, not past its own. A shared
-device has room while the sum of what is taken stays within each capacity. Counters are taken by every choice,
-by a shared device once.
+An exclusive device belongs to one claim; `adminAccess` ignores other claims but not its own. A shared device
+is available while total consumption is within each capacity. Every choice consumes counters, a shared device
+only once.
 
-Where a release loses counters (`losses`), those of a device that suffices and is then turned down by a taint
-or by a constraint stay taken: as its own search goes on, so does the trial.
+Some releases leak counters (`losses`): a device that passes the counter check but fails a taint or constraint
+keeps them for the rest of the search. The trial reproduces this.
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters).
 """
@@ -46,7 +46,7 @@ class _Chosen(NamedTuple):
 
 
 class Trial:
-    """See the module's docstring.
+    """A partial allocation that supports backtracking.
 
     Attributes
     ----------

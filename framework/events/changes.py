@@ -1,7 +1,7 @@
-"""From an object's old and new version to the events that the scheduler's handlers make of it.
+"""Derive scheduler events from an object's old and new version.
 
-A finished pod counts as gone. A pod on a node and a pod that waits are two sides with handlers of their own:
-a pod that gets bound appears on the one and goes from the other.
+A finished pod counts as deleted. Assigned and unscheduled pods have separate handlers, so binding a pod is an
+addition for one and a deletion for the other.
 
 Source: kube-scheduler 1.34.1 eventhandlers.go, framework/events.go.
 """
@@ -21,7 +21,7 @@ from .events import Action, ClusterEvent, Resource
 
 
 class Audience(Enum):
-    """Which waiting pods an event is offered to."""
+    """The pending pods that an event is evaluated for."""
 
     ALL = "all"
     OWN = "own"

@@ -37,7 +37,7 @@ class Resource(StrEnum):
 
 
 class Action(IntFlag):
-    """What happened to it."""
+    """The kind of change."""
 
     ADD = 1 << 0
     DELETE = 1 << 1

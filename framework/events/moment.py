@@ -1,4 +1,4 @@
-"""KEP-3990's event that nothing happened but that time passed."""
+"""The time event of KEP-3990."""
 
 from datetime import datetime
 from typing import ClassVar, Final

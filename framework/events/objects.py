@@ -1,6 +1,6 @@
-"""The objects of a cluster as they are now: what the scheduler's listers would return.
+"""The current objects of a cluster, as the scheduler's listers would return them.
 
-A `Snapshot` is one instant; this is the other thing, a store that follows a cluster through time.
+Unlike a `Snapshot`, this store changes over time.
 """
 
 from collections.abc import Iterable, Mapping

@@ -1,4 +1,4 @@
-"""What a plugin tells the scheduling queue: the events it waits for, and a function that judges each of them.
+"""A plugin's interface to the scheduling queue: its registered events and their hint functions.
 
 Source: KEP-4247; kube-scheduler 1.34.1 framework/interface.go (EnqueueExtensions).
 """
@@ -27,7 +27,7 @@ class QueueingHint(NamedTuple):
 
 
 class HintError(Exception):
-    """A hint function cannot tell; the queue then retries the pod."""
+    """A hint function failed; the queue then retries the pod."""
 
 
 HintFunction = Callable[[Pod, Any, Any], QueueingHint]
@@ -36,18 +36,18 @@ HintFunction = Callable[[Pod, Any, Any], QueueingHint]
 
 @dataclass(frozen=True, slots=True)
 class Registration:
-    """An event that a plugin waits for.
+    """An event that a plugin registers.
 
     Attributes
     ----------
     event : ClusterEvent
         One resource; its action may combine several.
     function : HintFunction or None
-        Judges the event; None retries the pod whenever the event happens.
+        The hint; None requeues the pod on every such event.
     automatic : bool
         Whether the scheduler added it by itself.
     concerns : callable or None
-        Which pods can wait for it at all; None for every one. The function answers the others QueueSkip.
+        Selects the pods that it can affect; None for all. The hint returns QueueSkip for the others.
     """
 
     event: ClusterEvent

@@ -14,7 +14,7 @@ from .base import HintPlugin, QueueingHint, Registration, skip
 
 
 class DefaultPreemption(HintPlugin):
-    """Never wakes a pod by itself."""
+    """Never requeues a pod by itself."""
 
     name: ClassVar[str] = names.DEFAULT_PREEMPTION
 

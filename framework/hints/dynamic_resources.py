@@ -20,7 +20,7 @@ from .resource_claims import pod_claims
 
 
 class DynamicResources(HintPlugin):
-    """Wakes a pod when a claim of it changes or any is deallocated, and on changes of devices and nodes."""
+    """Requeues a pod when its claim changes, any claim is deallocated, or devices or nodes change."""
 
     name: ClassVar[str] = names.DYNAMIC_RESOURCES
 

@@ -1,6 +1,6 @@
-"""GangScheduling: what ends the wait of a pod whose group, or whose fellow members, are not there yet.
+"""GangScheduling: hints for a pod whose group or fellow members do not exist yet.
 
-Members of a tree of groups wait together: whatever comes to the tree may be what all of them wait for.
+Members of a group hierarchy wait together, so any addition to it may unblock all of them.
 
 Source: kube-scheduler 1.36 and later, plugins/gangscheduling.
 """

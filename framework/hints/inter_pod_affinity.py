@@ -1,7 +1,7 @@
-"""InterPodAffinity: a pod waits for pods to be beside, or for pods to keep away from to go.
+"""InterPodAffinity: hints for pods blocked by affinity or anti-affinity.
 
-Namespace selectors are matched against no labels at all, and the terms of existing pods are not considered: a
-pod that those repel is woken by no event of this plugin.
+Namespace selectors are matched against an empty label set. Existing pods' terms are ignored, so this plugin
+never requeues a pod that only they reject.
 
 Source: kube-scheduler 1.34.1 plugins/interpodaffinity/plugin.go.
 """
@@ -36,10 +36,9 @@ class _Term:
 
 
 class InterPodAffinity(HintPlugin):
-    """Wakes a pod when a pod starts to match all affinity terms, or stops matching all anti-affinity terms.
+    """Requeues when a pod starts matching all affinity terms, or stops matching all anti-affinity terms.
 
-    Nodes wake it by a topology key: one of affinity that comes or changes, one of anti-affinity that goes or
-    changes.
+    Also when a node's affinity key is added or changed, or its anti-affinity key is removed or changed.
     """
 
     name: ClassVar[str] = names.INTER_POD_AFFINITY

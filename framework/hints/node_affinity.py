@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class NodeAffinity(HintPlugin):
-    """Wakes a pod when a node starts to match."""
+    """Requeues a pod when a node starts to match."""
 
     name: ClassVar[str] = names.NODE_AFFINITY
 

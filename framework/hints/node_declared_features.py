@@ -15,7 +15,7 @@ from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 
 class NodeDeclaredFeatures(HintPlugin):
-    """Wakes a pod when a node comes or declares other features, or when the pod needs others."""
+    """Requeues a pod when a node is added, or declared or required features change."""
 
     name: ClassVar[str] = names.NODE_DECLARED_FEATURES
 

@@ -11,7 +11,7 @@ from .base import HintPlugin, Registration
 
 
 class NodeName(HintPlugin):
-    """Wakes its pods whenever a node comes."""
+    """Requeues its pods whenever a node is added."""
 
     name: ClassVar[str] = names.NODE_NAME
 

@@ -15,7 +15,7 @@ from .pods import held_a_node
 
 
 class NodePorts(HintPlugin):
-    """Wakes a pod when a pod goes that held one of its ports, and whenever a node comes."""
+    """Requeues a pod when a pod using one of its ports is deleted, or a node is added."""
 
     name: ClassVar[str] = names.NODE_PORTS
 

@@ -1,6 +1,6 @@
-"""NodeResourcesFit: a pod waits for room.
+"""NodeResourcesFit: a pod waits for free capacity.
 
-A node is judged as if it were empty: the hint only asks whether the pod could ever fit.
+A node is evaluated as if it were empty: the hint only checks whether the pod could ever fit.
 
 Source: kube-scheduler 1.34.1 plugins/noderesources/fit.go.
 """
@@ -22,7 +22,7 @@ _BASIC = ("cpu", "memory", "ephemeral-storage")
 
 
 class NodeResourcesFit(HintPlugin):
-    """Wakes a pod when a pod goes or shrinks, or when a node that is large enough comes or grows."""
+    """Requeues a pod when a pod is deleted or shrinks, or a large enough node is added or grows."""
 
     name: ClassVar[str] = names.NODE_RESOURCES_FIT
 

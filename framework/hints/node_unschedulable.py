@@ -17,7 +17,7 @@ CORDON: Final = "node.kubernetes.io/unschedulable"
 
 
 class NodeUnschedulable(HintPlugin):
-    """Wakes a pod when a node becomes schedulable, or the pod tolerates a cordon from now on."""
+    """Requeues a pod when a node becomes schedulable, or the pod starts tolerating cordons."""
 
     name: ClassVar[str] = names.NODE_UNSCHEDULABLE
 

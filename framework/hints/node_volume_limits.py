@@ -17,7 +17,7 @@ from .pods import claim_of, held_a_node
 
 
 class NodeVolumeLimits(HintPlugin):
-    """Wakes a pod when a volume is detached or a limit grows, and when one of its claims comes."""
+    """Requeues a pod when a volume is detached, a limit increases, or one of its claims is created."""
 
     name: ClassVar[str] = names.NODE_VOLUME_LIMITS
 

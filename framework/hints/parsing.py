@@ -1,4 +1,4 @@
-"""What upstream's parsers refuse: a hint that meets it cannot tell.
+"""Selectors that upstream cannot parse, and that make a hint fail.
 
 Source: k8s.io/apimachinery pkg/labels/selector.go (NewRequirement), component-helpers
 scheduling/corev1/nodeaffinity.

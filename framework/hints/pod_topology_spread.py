@@ -34,7 +34,7 @@ class _Constraint:
 
 
 class PodTopologySpread(HintPlugin):
-    """Wakes a pod when a pod that it counts comes or goes, and when a node that it counts changes.
+    """Requeues a pod when a matching pod is added or deleted, or an eligible node changes.
 
     A pod without hard constraints counts every node and no pod.
     """

@@ -1,4 +1,4 @@
-"""What several hints ask about a pod."""
+"""Pod helpers shared by several hints."""
 
 from ...models.kubernetes.pod import Pod
 

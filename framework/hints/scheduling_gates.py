@@ -13,7 +13,7 @@ from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 
 class SchedulingGates(HintPlugin):
-    """Wakes a pod when its own gates are gone."""
+    """Requeues a pod when its scheduling gates are removed."""
 
     name: ClassVar[str] = names.SCHEDULING_GATES
 

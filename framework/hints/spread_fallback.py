@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class FallbackSpread(PodTopologySpread):
-    """Also wakes a pod when a constraint of it, or a default one, starts to fall back."""
+    """Also requeues a pod when one of its own or default constraints starts to fall back."""
 
     def events_to_register(self) -> tuple[Registration, ...]:
         """Register what upstream does, the pod's own status, and time where there is a timeout."""

@@ -16,7 +16,7 @@ from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 
 class TaintToleration(HintPlugin):
-    """Wakes a pod when a node's taints become tolerable, or its own tolerations change in number."""
+    """Requeues a pod when a node's taints become tolerable, or its number of tolerations changes."""
 
     name: ClassVar[str] = names.TAINT_TOLERATION
 

@@ -1,4 +1,4 @@
-"""One change and one waiting pod: whether the change wakes it, and which plugins decide so."""
+"""Determine whether one change requeues one pending pod, and which plugins decide so."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -21,20 +21,20 @@ from .registry import HintMap
 
 @dataclass(frozen=True, slots=True)
 class EventVerdict:
-    """What a plugin says of one event of a change.
+    """A plugin's verdict on one event of a change.
 
     Attributes
     ----------
     event : ClusterEvent
     offered : bool
-        Whether the queue asks about this pod at all.
+        Whether the queue evaluates the event for this pod.
     registered : bool
-        Whether it does, and the plugin waits for such events.
+        Whether, in addition, the plugin is registered for it.
     automatic : bool
-        Whether it does so only since the scheduler registered it.
+        Whether the scheduler added that registration.
     answer : QueueingHint
     failed : bool
-        Whether the hint could not tell; it then counts as Queue.
+        Whether the hint failed, which counts as Queue.
     """
 
     event: ClusterEvent

@@ -23,7 +23,7 @@ from .node_volume_limits import claim_names, volume_traits
 
 
 class VolumeBinding(HintPlugin):
-    """Wakes its pods on all changes of volumes and node labels, and when a claim, class or capacity helps."""
+    """Requeues on any volume or node label change, and on relevant claim, class or capacity changes."""
 
     name: ClassVar[str] = names.VOLUME_BINDING
 

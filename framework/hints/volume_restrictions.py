@@ -16,7 +16,7 @@ from .node_volume_limits import volume_traits
 
 
 class VolumeRestrictions(HintPlugin):
-    """Wakes a pod when a disk or claim of it is free, when a claim of it comes, and whenever a node comes."""
+    """Requeues a pod when its disk or claim is freed, its claim is created, or a node is added."""
 
     name: ClassVar[str] = names.VOLUME_RESTRICTIONS
 

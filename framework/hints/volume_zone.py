@@ -16,7 +16,7 @@ from .volume_restrictions import named_claims
 
 
 class VolumeZone(HintPlugin):
-    """Wakes a pod when nodes come or change labels, and when a claim of it, a class or a zone helps."""
+    """Requeues when nodes are added or relabelled, and on relevant claim, class or zone changes."""
 
     name: ClassVar[str] = names.VOLUME_ZONE
 

@@ -1,9 +1,8 @@
 """Inter-pod affinity terms, parsed once and shared by the plugin and by everything else that reads them.
 
-A term is looked at from two sides, which differ (plugins/interpodaffinity): the incoming pod's terms have
-their namespace selector resolved to names, and the selector is kept beside and asked about *no* labels; an
-existing pod's terms are asked about the labels of the incoming pod's namespace. So a namespace selector that
-accepts the empty label set means every namespace in the first case only.
+Terms are matched asymmetrically. An incoming pod's namespace selector is resolved to names, and is also
+matched against an empty label set. An existing pod's is matched against the labels of the incoming pod's
+namespace. So a selector that accepts empty labels means all namespaces only in the first case.
 
 Source: kube-scheduler 1.34.1 framework/types.go (AffinityTerm), plugins/interpodaffinity/plugin.go.
 """

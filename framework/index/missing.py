@@ -1,7 +1,6 @@
-"""What a node lacks for a pod, and by how much, in words and in numbers.
+"""The shortfall of a node for a pod, as a message and as numbers.
 
-Upstream only says that something is missing ("Insufficient cpu"); how far a node is from taking the pod is
-for people who have to change one of the two.
+Upstream reports only "Insufficient cpu"; users also need the amount to fix the pod or the node.
 """
 
 from collections.abc import Iterable, Mapping
@@ -21,17 +20,16 @@ _SHOWN: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class Missing:
-    """One thing that is missing.
+    """One unmet requirement.
 
     Attributes
     ----------
     what : str
         A resource, a label, a taint, a domain ...
     text : str
-        What is wanted of it, what is there, by how much it falls short.
+        The requested amount, the available amount and the shortfall.
     gap : float
-        How far off it is, for the order of nodes: the share of what is wanted that is missing, where it can
-        be measured; 1 where it is there or not.
+        The missing fraction, used to rank nodes; 1 if it is not measurable.
     facts : mapping
         The numbers and names in `text`, as JSON values.
     """

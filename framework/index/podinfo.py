@@ -1,4 +1,4 @@
-"""What the scheduler knows about a pod before it looks at where pods are."""
+"""The state-independent scheduling data of a pod."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
@@ -120,9 +120,9 @@ class Requests:
 
 
 class RequestsIndex:
-    """The requests of pods, computed once for those that have equal parts in common.
+    """Pod requests, computed once for pods that share the relevant objects.
 
-    It goes by identity, and keeps a pod of each kind for that.
+    The cache is keyed by identity, so it keeps one pod of each kind alive.
     """
 
     def __init__(self, gates: FeatureGates) -> None:

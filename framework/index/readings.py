@@ -1,4 +1,4 @@
-"""What has been read of pods and nodes, for the clusters that follow: it goes by the identity of objects."""
+"""Parsed pods and nodes, cached by object identity for reuse by derived clusters."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _MOST: Final = 30_000
 
 
 class Readings:
-    """What a cluster has read, with what it takes over from one that reads pods in the same way.
+    """A cluster's parse cache, optionally inherited from a cluster that parses pods the same way.
 
     Parameters
     ----------

@@ -1,1 +1,1 @@
-"""What is measured on a finished state and read by the solver as well."""
+"""Measures of a final state, shared with the solver."""

@@ -1,8 +1,8 @@
-"""What holds for groups of groups as a whole, in the end of a round.
+"""Constraints of composite pod groups on the final state of a round.
 
-Where a CompositePodGroup gains a member, enough of its children stand, and all its members that stand,
-running ones included, are in one domain of each required key. A PodGroup stands with `minCount` members, one
-without a gang; a CompositePodGroup with `minGroupCount` children that stand, one without a gang.
+If a CompositePodGroup gains a member, enough of its children must be scheduled, and all its members,
+including running ones, must be in one domain of each required key. A PodGroup is scheduled with `minCount`
+members, and a CompositePodGroup with `minGroupCount` scheduled children; without a gang policy, one suffices.
 
 Sources: KEP-6012; docs/reference/groups.md.
 """

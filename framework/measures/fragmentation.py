@@ -1,4 +1,4 @@
-"""How much of what is free is of no use, since it lies where pods do not fit.
+"""Fragmentation: free capacity on nodes that pods do not fit.
 
 The measure is that of "Beware of Fragmentation" (USENIX ATC 2023): the free amount on nodes on which a pod
 drawn at random from the workload does not fit, expected over the workload. Only amounts of resources count.

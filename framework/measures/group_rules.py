@@ -1,10 +1,9 @@
-"""Rules of pod groups as a whole, on the end state of a round: no filter of a single pod checks them.
+"""Constraints of pod groups on the final state, which no per-pod filter checks.
 
-A gang that gains a member stands with at least `minCount`. Where a member is new, all members that stand,
-running ones included, are in one domain of each required key. Groups that wait gain no member. Running
-members that have left do not count: a gang may stand with fewer than `minCount` as long as it gains no
-member. A group with disruptionMode `all`, or a group of groups with all below it, is evicted whole or not at
-all, and gains no member where it is evicted. The rules of groups of groups are those of `composite_rules`.
+A gang that gains a member must end with at least `minCount`, excluding evicted members; one that gains none
+may have fewer. If a group gains a member, all its members, including running ones, must be in one domain of
+each required key. Blocked groups gain no member. A group or subtree with disruptionMode `all` is evicted as a
+whole or not at all, and gains no member if evicted. See also `composite_rules`.
 
 Sources: docs/reference/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
 """
@@ -33,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class DomainOfGroup(NamedTuple):
-    """The domain that a required key of a group, or group of groups, got: `scheduled` counts new members."""
+    """The domain assigned for a required key of a group; `scheduled` counts new members."""
 
     group: Group
     key: str

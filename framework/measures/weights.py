@@ -1,4 +1,4 @@
-"""What placed pods are worth under `Snapshot.weight_by` (docs/objectives.md)."""
+"""The weights of placed pods under `Snapshot.weight_by` (docs/objectives.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """kube-scheduler's in-tree plugins, one file each, under upstream's names.
 
-What runs, at which extension points, in which order and with which default weight, is said once in
-`vocabulary.default_plugins.PLUGINS`; here is what is made for each entry that filters or scores.
+`vocabulary.default_plugins.PLUGINS` defines their extension points, order and default weights. This module
+has a factory for each one that filters or scores.
 """
 
 from collections.abc import Mapping

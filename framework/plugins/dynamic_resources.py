@@ -1,8 +1,8 @@
-"""DynamicResources: a pod's claims get their devices, all at once, where the pod goes.
+"""DynamicResources: allocate all of a pod's claims together on its node.
 
-An allocated claim binds the pod to the nodes from which its devices are reached. Claims that are not
-allocated yet are allocated for each node in Filter; the chosen node's answer is kept by Reserve. Every
-refusal is final for preemption: no victim frees a device.
+An allocated claim restricts the pod to nodes that can access its devices. Filter allocates the other claims
+for each node, and Reserve keeps the chosen node's result. Preemption cannot resolve a rejection: it frees no
+device.
 
 Source: kube-scheduler plugins/dynamicresources (dynamicresources.go, extendeddynamicresources.go).
 """
@@ -112,7 +112,7 @@ NOTHING_FREED: Final = FreedClaim("no new claims to deallocate")
 
 
 class DynamicResources(FilterPlugin, ScorePlugin):
-    """See the module's docstring."""
+    """Rejects nodes on which the pod's claims are inaccessible or cannot be allocated."""
 
     name: ClassVar[str] = names.DYNAMIC_RESOURCES
     in_turn: ClassVar[bool] = True

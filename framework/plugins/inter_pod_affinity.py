@@ -97,7 +97,7 @@ _Wish = tuple[Domains, Matcher, int]
 
 
 class InterPodAffinity(FilterPlugin, ScorePlugin):
-    """See the module's docstring; scoring adds up the weights of the preferred terms, both pods' ones."""
+    """Filters by required terms, and scores the preferred terms of both incoming and existing pods."""
 
     name: ClassVar[str] = names.INTER_POD_AFFINITY
     codes: ClassVar[tuple[Code, ...]] = (

@@ -1,8 +1,7 @@
-"""Plugins that are switched off at one extension point and called at a later one.
+"""Plugins that are disabled at one extension point and called at a later one.
 
-Most look there for what they would have written down before, find nothing, and fail: the attempt ends in an
-error on the first node, or with the first score, that comes so far.  Those that work it out again speak of
-nodes where their PreFilter would have refused the pod.
+Most fail to read their cycle state, so the attempt ends in an error at the first node or score that reaches
+them. Those that recompute it reject each node, whereas their PreFilter would reject the pod.
 
 Source: kube-scheduler 1.34.1 plugins/*, and framework/runtime/framework.go for the texts around the errors.
 """
@@ -35,7 +34,7 @@ NOT_FOUND: Final = "not found"
 
 
 class LostFilter(StaticFilter):
-    """A filter without its PreFilter: every node that comes so far ends the attempt in an error."""
+    """A filter without its PreFilter: any node that reaches it ends the attempt in an error."""
 
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.ERROR)
 
@@ -56,7 +55,7 @@ class LostFilter(StaticFilter):
 
 
 class NodeByNode(StaticFilter):
-    """A filter without its PreFilter that looks again: instead of the pod every node is rejected."""
+    """A filter that recomputes its PreFilter state, and rejects each node instead of the pod."""
 
     def __init__(self, plugin: StaticFilter) -> None:
         super().__init__(plugin.cluster, PluginArgs())

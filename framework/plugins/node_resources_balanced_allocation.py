@@ -29,7 +29,7 @@ Floats = NDArray[np.float64]
 
 
 class NodeResourcesBalancedAllocation(ScorePlugin):
-    """See the module's docstring.  Plain requests count here, and the resources' weights do not."""
+    """Scores balance from plain requests, ignoring resource weights."""
 
     name: ClassVar[str] = names.BALANCED_ALLOCATION
     scope: ClassVar[Scope] = Scope.PODS

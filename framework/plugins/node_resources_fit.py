@@ -38,9 +38,9 @@ _NEVER: Final = 2
 
 @dataclass(slots=True, eq=False)
 class Wanted:
-    """The resources that the pod asks for: row numbers and amounts, and whether devices may serve each.
+    """A pod's requested resources: rows, amounts, and whether devices may provide each.
 
-    `at` and `need` (int[R, 1]) are numbers and amounts for a look at many nodes.
+    `at` and `need` (int[R, 1]) are the rows and amounts for vectorised checks.
     """
 
     rows: list[int]
@@ -61,7 +61,7 @@ class _Fork:
 
 
 class NodeResourcesFit(LocalFilter, ScorePlugin):
-    """Rejects nodes without enough of something; scores by LeastAllocated, MostAllocated or a shape."""
+    """Rejects nodes with insufficient resources; scores by LeastAllocated, MostAllocated or a shape."""
 
     name: ClassVar[str] = names.NODE_RESOURCES_FIT
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNRESOLVABLE)

@@ -1,14 +1,14 @@
-"""NodeVolumeLimits: a node attaches so many volumes of a CSI driver and no more.
+"""NodeVolumeLimits: limit the volumes of each CSI driver attached to a node.
 
 A node passes when, for each driver of which the pod brings a volume that no pod there uses yet,
 
     volumes attached + volumes that the pod brings <= limit
 
-A volume counts once, however many pods use it.  One that a VolumeAttachment names counts as attached; brought
-by a pod while no pod there uses it, it counts on both sides, as upstream has it.
+Each volume counts once, and one named by a VolumeAttachment counts as attached. As upstream, it counts in
+both terms if the pod needs it and no pod on the node uses it.
 
-A driver whose CSIDriver says `preventPodSchedulingIfMissing` must be installed on the node, whatever its
-limit (KEP-5030; of several that are not the first by name is told).
+A driver with `preventPodSchedulingIfMissing` must be installed on the node (KEP-5030). If several are
+missing, the first by name is reported.
 
 Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 """
@@ -57,7 +57,7 @@ class _Fork:
 
 
 class NodeVolumeLimits(FilterPlugin):
-    """Rejects nodes that cannot attach what the pod brings."""
+    """Rejects nodes that cannot attach the pod's volumes."""
 
     name: ClassVar[str] = names.NODE_VOLUME_LIMITS
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)

@@ -152,7 +152,7 @@ class _Preference:
 
 
 class PodTopologySpread(FilterPlugin, ScorePlugin):
-    """See the module's docstring; scoring prefers domains with fewer matching pods."""
+    """Filters by maxSkew, and prefers domains with fewer matching pods."""
 
     name: ClassVar[str] = names.POD_TOPOLOGY_SPREAD
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE, Code.UNSCHEDULABLE)

@@ -1,8 +1,8 @@
-"""VolumeBinding: a pod's volumes must be within reach of its node, or be bound or made with it.
+"""VolumeBinding: a pod's volumes must be accessible from its node, or be bound or provisioned for it.
 
-Bound claims only need their volume to be within reach.  Claims whose class waits for the first consumer take
-the smallest unbound volume that suits them, each volume once, or get one made where the class's topology and
-the driver's free storage allow; `framework.volumes.state` remembers what a round has bound.
+A bound claim needs an accessible volume. A WaitForFirstConsumer claim takes the smallest matching unbound
+volume, or is provisioned if the class's topology and the driver's capacity allow. `framework.volumes.state`
+tracks a round's bindings, so each volume is used once.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding.
 """
@@ -48,7 +48,7 @@ class _Fork(NamedTuple):
 
 
 class VolumeBinding(FilterPlugin, ScorePlugin):
-    """See the module's docstring."""
+    """Rejects nodes on which the pod's claims cannot be satisfied."""
 
     name: ClassVar[str] = names.VOLUME_BINDING
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, *[Code.UNRESOLVABLE] * ALL)

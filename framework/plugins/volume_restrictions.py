@@ -1,7 +1,7 @@
-"""VolumeRestrictions: disks that one pod of a node can have, claims that one pod of the cluster can have.
+"""VolumeRestrictions: disk conflicts on a node, and ReadWriteOncePod claims.
 
-A ReadWriteOncePod claim in use counts 1 however many pods use it, and the hooks compare the claims' names
-alone, whatever the namespace: both are upstream's.
+As upstream, a ReadWriteOncePod claim in use counts once however many pods use it, and the hooks compare claim
+names without namespaces.
 
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """
@@ -51,7 +51,7 @@ class _Fork:
 
 
 class VolumeRestrictions(FilterPlugin):
-    """See the module's docstring."""
+    """Rejects nodes with a conflicting disk, and pods whose exclusive claim is in use."""
 
     name: ClassVar[str] = names.VOLUME_RESTRICTIONS
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)

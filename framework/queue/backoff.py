@@ -1,8 +1,7 @@
-"""backoffQ: pods that pay for a failed attempt with time.
+"""backoffQ: pods that are delayed after a failed attempt.
 
-A pod that plugins rejected and a pod whose attempt was an error wait in heaps of their own. With the gate
-SchedulerPopFromBackoffQ, backoffs end in windows of whole seconds and inside a window priority counts, so
-that an idle scheduler can take the best pod early.
+Rejected pods and pods whose attempt errored have separate heaps. With SchedulerPopFromBackoffQ, backoffs end
+in one-second windows ordered by priority, so that an idle scheduler can pop the best pod early.
 
 Source: kube-scheduler 1.34.1 backend/queue/backoff_queue.go, KEP-5142.
 """

@@ -1,4 +1,4 @@
-"""What the queue counts, under upstream's names for it.
+"""Queue metrics, under upstream's names.
 
 Source: kube-scheduler 1.34.1 metrics/metrics.go.
 """

@@ -27,7 +27,7 @@ class Gangs:
     schedulers : collection of str
         The schedulerNames that have a profile.
     cycle : WorkloadCycle
-        The text that says who makes up `minCount`.
+        The variant, which defines the pods that count towards `minCount`.
 
     Attributes
     ----------

@@ -22,7 +22,7 @@ from .scheduling_queue import SchedulingQueue
 
 
 class EventHandlers:
-    """Changes the queue's object store and tells the queue.
+    """Updates the queue's object store and notifies the queue.
 
     Parameters
     ----------

@@ -1,7 +1,7 @@
-"""Pods that are being scheduled, and the events that came meanwhile.
+"""In-flight pods, and the events that arrive while they are being scheduled.
 
-An event is kept as long as a pod is in flight that already was when it came: that pod has not seen it yet,
-and when it comes back rejected the event may be just what it needs.
+An event is kept until all pods that were in flight at its arrival are done. They have not seen it, and it may
+resolve their rejection.
 
 Source: kube-scheduler 1.34.1 backend/queue/active_queue.go, KEP-4247.
 """

@@ -1,4 +1,4 @@
-"""The quick look at a node before a pod is moved because of it, from the time before queueing hints.
+"""The node pre-check before requeueing a pod, which predates queueing hints.
 
 Source: kube-scheduler 1.34.1 eventhandlers.go (preCheckForNode, AdmissionCheck), used while the gate
 SchedulerQueueingHints is off.

@@ -1,4 +1,4 @@
-"""Which waiting pods are expected on which node, by their status or by a decision that is not written yet.
+"""The nominated node of each pending pod, from its status or an unwritten decision.
 
 Source: kube-scheduler 1.34.1 backend/queue/nominator.go.
 """

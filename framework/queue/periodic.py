@@ -1,4 +1,4 @@
-"""What the queue does by itself as time passes: ticks at whole seconds, flushes and time events every 30."""
+"""The queue's periodic work: a tick every second, and flushes and time events every 30 seconds."""
 
 from collections.abc import Iterator
 from typing import Final

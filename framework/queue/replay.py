@@ -1,4 +1,4 @@
-"""Runs a script through the queue and writes down what is where after every step."""
+"""Run a script through the queue and record its contents after every step."""
 
 from collections.abc import Callable, Iterator
 from typing import Any, Final

@@ -28,14 +28,14 @@ class Strategy(IntEnum):
 
 
 class Judge:
-    """Asks the hints.
+    """Evaluates queueing hints.
 
     Parameters
     ----------
     hints : mapping
         The hints of each profile by schedulerName.
     counts : QueueCounts
-        Where questions are counted.
+        The counters of evaluations.
     """
 
     def __init__(self, hints: Mapping[str, HintMap], counts: QueueCounts) -> None:

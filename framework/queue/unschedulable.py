@@ -1,8 +1,7 @@
-"""Pods that wait for something to happen, by what would have to happen.
+"""Unschedulable pods, indexed by the events that could requeue them.
 
-An event is only of interest to the pods that certain plugins rejected, and pods that a plugin's hints cannot
-tell apart are asked about once. So the pods are kept in groups: those of one profile, rejected by one plugin,
-gated by the same plugin, of one priority and of equal traits.
+An event concerns only pods that certain plugins rejected, and equivalent pods need only one hint call. Pods
+are therefore grouped by profile, rejecting plugin, gating plugin, priority and traits.
 """
 
 from collections.abc import Hashable, Iterator, Mapping
@@ -14,7 +13,7 @@ from .queued_pod import QueuedPod
 
 @dataclass(slots=True, eq=False)
 class Group:
-    """Pods that an event concerns alike, by key."""
+    """Pods that every event affects equally, by key."""
 
     gating_plugin: str
     priority: int

@@ -1,10 +1,9 @@
-"""Which priority level of a round a victim belongs to: what its eviction costs counts there.
+"""The priority level to which a victim's eviction is charged.
 
-Levels are the priorities of the pods in the queue. A victim belongs to the lowest one above its own priority;
-a guarded victim that breaks its budget to the lowest such level that also reaches its guard (KEP-4664). So
-evictions are made at a level only where that level, or a higher one, gains by them, and a pod at the guard's
-value that fits without the eviction lifts no guard for a lesser pod beside it. Source: docs/model.md, "The
-objective".
+Levels are the priorities of the queued pods. A victim is charged to the lowest level above its own priority.
+A guarded victim that violates its budget is charged to the lowest that also reaches its guard (KEP-4664). A
+level therefore evicts only if it or a higher level gains, and a pod that reaches the guard but needs no
+eviction does not lift the guard for a lower-priority pod. Source: docs/model.md, "The objective".
 """
 
 from __future__ import annotations

@@ -29,7 +29,7 @@ class Composite(Group):
     children : tuple of Group
         Its child groups that have members, in the order in which they are tried.
     needed_groups : int
-        How many of them must stand for it to stand: `minGroupCount`, 1 without a gang.
+        The children that must be scheduled: `minGroupCount`, or 1 without a gang.
     gang : bool
         Whether its policy is all or nothing.
     """

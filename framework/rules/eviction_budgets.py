@@ -1,8 +1,8 @@
-"""Disruption budgets as the eviction API applies them: what a pod that moves takes of them.
+"""PodDisruptionBudgets as the Eviction API applies them to moved pods.
 
-Other than for preemption (`budgets`), an empty selector covers every pod of the namespace, and a pod that
-several budgets cover is refused. A pod that is not healthy is granted without charge where the budget's
-`unhealthyPodEvictionPolicy` says so, or where its healthy pods are enough as they are.
+Unlike in preemption (`budgets`), an empty selector covers the whole namespace, and a pod with several budgets
+is rejected. An unhealthy pod is evicted free of charge if `unhealthyPodEvictionPolicy` allows it, or if the
+budget already has enough healthy pods.
 
 Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
 """

@@ -1,10 +1,8 @@
-"""Eviction units: which running pods leave together, and where a newcomer may be whose preemptor.
+"""Eviction units: running pods that are evicted together, and the nodes of their preemptors.
 
-A running pod is a unit by itself.  The members of a group with disruptionMode `all` (`PodGroup` in v1alpha2)
-are one unit: those on nodes of the cluster that do not terminate in the input.  So are all members below a
-CompositePodGroup with that mode; of several above each other the topmost counts, whatever the mode of those
-below it.  Their nodes may differ, so a pod that comes to the node of one of them may be the preemptor of them
-all.
+By default each pod is its own unit. The bound, non-terminating members of a group with disruptionMode `all`
+(`PodGroup` in v1alpha2) form one unit. So do all members below the topmost CompositePodGroup with that mode,
+regardless of lower modes. A pod placed on any member's node may preempt the whole unit.
 
 Sources: docs/reference/groups.md;
 KEP-5710, "Workload-aware preemption": members elsewhere leave with those on the

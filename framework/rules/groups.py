@@ -1,12 +1,11 @@
-"""Pod groups by number: who belongs together, and under which rules.
+"""The index of pod groups: their members and rules.
 
-A group comes into being by its pods.  From v1alpha2 on they name a PodGroup (`spec.schedulingGroup`); in
-v1alpha1 they name a group of a Workload and a replica of it (`spec.workloadRef`): every replica is a group
-of its own.  Where a pod has both, `schedulingGroup`, the later one, counts.
+Pods define the groups. From v1alpha2 they name a PodGroup (`spec.schedulingGroup`). In v1alpha1 they name a
+Workload's group and replica (`spec.workloadRef`), and each replica is a separate group. `schedulingGroup`
+wins if both are set.
 
-Which pods count and which rules members keep is a matter of the text of the workload cycle (`WorkloadCycle`):
-that of the profile of the first waiting member. A PodGroup that names a parent is part of a tree
-(`hierarchy`): then the whole tree waits, or none of its members does.
+The `WorkloadCycle` variant of the first pending member's profile decides which pods count and which rules
+apply. A PodGroup with a parent is part of a tree (`hierarchy`), which is blocked or admitted as a whole.
 
 Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugins/gangscheduling (PreEnqueue),
 1.35 and later.
@@ -61,7 +60,7 @@ class Group:
     gated : tuple of int
         Members with scheduling gates.
     known : tuple of int
-        Members that count for `min_count` before anybody is tried.
+        Members that count towards `min_count` before any is attempted.
     min_count : int or None
         How many members, running ones included, must be placed for one to be placed; None without a gang.
     desired_count : int or None
@@ -69,9 +68,9 @@ class Group:
     topology_keys : tuple of str
         Node labels: all members, running ones included, are in one domain of each.
     preferred_keys : tuple of str
-        The same as a wish.
+        The same as a soft constraint.
     waits : str or None
-        Upstream's text, where no member can be placed whatever the cluster looks like.
+        Upstream's message, if no member can be placed in any cluster state.
     enqueued : bool
         Whether PreEnqueue lets the members into the active queue; with `waits` their cycle ends in an error.
     evicted_whole : bool
@@ -83,7 +82,7 @@ class Group:
     priority : int or None
         The group's own priority, None where it states none.
     cycle : WorkloadCycle
-        The text by which it is scheduled.
+        The variant that schedules it.
     parent : str
         Name of the CompositePodGroup that the group is a child of; empty for none, and where the scheduler
         overlooks such parents.

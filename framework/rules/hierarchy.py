@@ -1,12 +1,11 @@
-"""Trees of groups by their objects alone: who is whose child, which tree is ready, and which is none at all.
+"""Group hierarchies, derived from the objects alone: structure, readiness and validity.
 
-A PodGroup or a CompositePodGroup names its parent; inner nodes are CompositePodGroups, leaves are PodGroups.
-A scheduler that serves no CompositePodGroups overlooks the parents: every PodGroup is a group of its own.
+Each group names its parent. Inner nodes are CompositePodGroups and leaves are PodGroups. A scheduler without
+CompositePodGroup support ignores parents.
 
-A tree is ready where enough children of its root are: a gang with `minCount` pods that name it, in whatever
-state, a PodGroup without a gang always, a CompositePodGroup with `minGroupCount` ready children, 1 without a
-gang. A layout that the API server cannot prevent is never scheduled: parents in a circle, too many levels,
-several Workloads.
+A tree is ready if its root is. A gang is ready with `minCount` pods in any state, a basic PodGroup always,
+and a CompositePodGroup with `minGroupCount` ready children (1 without a gang). Invalid layouts that the API
+server cannot prevent are never scheduled: cycles, too many levels, or several Workloads.
 
 Sources: KEP-6012, "GangScheduling Plugin Changes" (PreEnqueue) and "Group hierarchy"; kube-scheduler
 plugins/gangscheduling (1.37).

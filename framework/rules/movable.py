@@ -1,8 +1,7 @@
-"""Which running pods may be moved, and for each other one why not.
+"""Which running pods are movable, and why the others are not.
 
-A pod may move that a controller makes again, in this cluster, wherever it fits. Those of DaemonSets and
-mirrors belong to their node, a terminating one is about to go: none of these keeps a node from being emptied.
-Every other pod that may not move does.
+A pod is movable if a controller recreates it wherever it fits in this cluster. DaemonSet, mirror and
+terminating pods do not move, but do not prevent emptying their node. All other unmovable pods do.
 
 Sources: kubectl drain; cluster-autoscaler's and Karpenter's annotations; docs/model.md, "Moves".
 """

@@ -1,6 +1,6 @@
-"""Needs of pending pods that are not built: an instance with one is refused, never solved in part.
+"""Unsupported requirements of pending pods: such an instance is rejected, never partly solved.
 
-Pods that already run with such needs are fine: what they hold does not affect pods without them.
+Running pods may have them, because the resources involved do not affect other pods.
 """
 
 from collections.abc import Iterator

@@ -1,7 +1,6 @@
-"""What stands behind a rejection that upstream's words hide: guards, pods on their way out, counters.
+"""Causes of rejections that upstream's messages hide: guards, terminating pods and counters.
 
-A node's row says it in its details; where one of these is what keeps a pod waiting it belongs into the
-headline, however many rows there are.
+Node details include them, but if one keeps a pod pending it also belongs in the headline.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Why a pod was left out: kube-scheduler's own words about a given state."""
+"""kube-scheduler's message for an unscheduled pod in a given state."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,7 @@
-"""Why a pod goes where it goes, or nowhere: what every node lacks, and what evictions there could do.
+"""Explain a pod's placement: each node's shortfall, and whether preemption would help.
 
-kube-scheduler tells the first filter that rejects a node and no more.  Here every filter is asked about every
-node, so that a node which is one small thing away stands before one that fails in three ways.
+kube-scheduler reports only the first filter that rejects a node. Here every filter runs on every node, so
+that near misses can be listed first.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,17 +1,15 @@
-"""Nodes that are free, and how many more could be: counted by a first-fit re-placing, and bounded by sums.
+"""Count free nodes, with lower and upper bounds on the additional nodes that moves can empty.
 
-A node is **free** if all pods on it go with it or terminate: those of DaemonSets and mirrors of static pods.
-Which of the others may move is `framework.rules.movable`; those that may not keep their node.
+A node is **free** if it has only DaemonSet, mirror and terminating pods. Other unmovable pods
+(`framework.rules.movable`) keep their node in use.
 
-The re-placing empties one node after the other, the one with the fewest pods first, where every pod may move
-and budgets allow all evictions together with those before. Each pod is made again and bound to the first
-node that has the room and passes the filters of its profile, never to a free one. A node that took a pod in
-is not emptied, so every pod moves once at most. Nodes with pods for which first fit is too simple are left
-alone: members of pod groups, pods with resource claims or ephemeral volumes, pods in the middle of a resize.
-What it empties can be emptied; a better re-placing may empty more.
+The lower bound empties nodes in order of pod count, if all their pods are movable and the budgets allow all
+evictions so far. Each replacement goes to the first non-free node that passes its filters. A node that
+receives a pod is not emptied, so no pod moves twice. Nodes with pod group members, ResourceClaims, ephemeral
+volumes or resizing pods are skipped, because first fit cannot handle them.
 
-The bound: nodes that are not free in the end hold the requests of all pods that may move; of those for which
-first fit is too simple only the number is sure.
+The upper bound requires the remaining nodes to hold the total requests of all movable pods. Pods that first
+fit cannot handle count only by number.
 """
 
 from __future__ import annotations
@@ -48,11 +46,11 @@ class FreeNodes(NamedTuple):
     ----------
     free : int
     emptied : int
-        How many others the re-placing empties.
+        The additional nodes that first fit empties.
     at_most : int
-        No re-placing empties more.
+        An upper bound on the additional nodes.
     moves : tuple of Move
-        The re-placing, in indices of `cluster`, whose pods made again wait beside those that run.
+        The first-fit moves, as indices of `cluster`, which includes the pending replacements.
     cluster : Cluster
     """
 

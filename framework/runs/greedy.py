@@ -1,12 +1,13 @@
 """The greedy baseline, run until nothing changes.
 
-A pass is that of `trace`.  After a pass its victims leave and budgets drop by them; then nominated pods, in
-queue order, bind where their nominated node still takes them, else they lose the nomination; then the next
-pass.  A group's nominated pods bind all together, if enough of them can, or in the group's next cycle,
-where its text wants one.  A pod that may not preempt since another one terminates on its nominated node
-keeps the nomination and waits (default_preemption.go, PodEligibleToPreemptOthers).  It ends: a pod binds or
-leaves once, each nomination of a pod removes one, and a pass that ends as an earlier one did, with no pod
-bound or gone since, is the last.
+Each pass is that of `trace`. Afterwards its victims leave and are charged to their budgets. Nominated pods
+then bind in queue order if they still fit their node, and otherwise lose the nomination. A group's nominated
+pods bind together if enough fit, or in the group's next cycle if the variant requires one. A pod that may not
+preempt because of a terminating pod on its nominated node keeps the nomination and waits
+(default_preemption.go, PodEligibleToPreemptOthers).
+
+The loop terminates: a pod binds or leaves at most once, each nomination removes a pod, and a pass that
+repeats an earlier result with no binding or removal in between is the last.
 """
 
 from collections.abc import Hashable, Sequence
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class GreedyOutcome:
-    """What kube-scheduler's algorithm made of a round.
+    """The result of kube-scheduler's algorithm on a round.
 
     Attributes
     ----------
@@ -44,11 +45,11 @@ class GreedyOutcome:
     node_of_new : dict
         Pod to node, for pods that were bound and not evicted afterwards.
     victims : list of (int, int, int)
-        Who left, in order: pod, its node, and the pod for which it left (which may have ended elsewhere).
+        In order: the victim, its node, and its preemptor (which may have ended elsewhere).
     nominations : dict
         Pod to (node, victims), for pods that were nominated and have bound there.
     state : State
-        The end.  Who is nominated in it waits for a terminating pod to leave the node.
+        The final state. Pods still nominated in it wait for a terminating pod.
     passes : int
         How many passes it took, the last one that changed nothing among them.
     """

@@ -1,4 +1,4 @@
-"""Which pod a user names, by kubectl's rules and a little more."""
+"""Resolve the pod names that users give, extending kubectl's rules."""
 
 from typing import Final
 

@@ -1,7 +1,7 @@
-"""How much the pods of each node, or of each domain, count for a matcher.
+"""Per-node and per-domain counts of the pods that a matcher selects.
 
-Every change of where pods are updates the few counters that the pod's count class matters to, so that asking
-costs nothing that grows with pods.
+Each placement change updates only the counters of the pod's count class, so the cost of a query is
+independent of the number of pods.
 """
 
 from typing import TYPE_CHECKING

@@ -10,7 +10,7 @@ _LONGEST: Final = 4096
 
 
 class Moment(NamedTuple):
-    """A place in one log; that of another log, or before something was forgotten, says nothing."""
+    """A position in one log; invalid for another log, or once entries have been dropped."""
 
     series: int
     length: int

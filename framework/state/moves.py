@@ -19,7 +19,7 @@ class Bind:
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """A running pod is evicted: it terminates and keeps its room."""
+    """A running pod is evicted: it is terminating and still uses its capacity."""
 
     pod: int
 
@@ -36,7 +36,7 @@ class Leave:
 
 @dataclass(frozen=True, slots=True)
 class Deallocate:
-    """A claim gives its devices back; `claim` is its place in `claim_keys`."""
+    """A claim is deallocated; `claim` is its index in `claim_keys`."""
 
     claim: int
 

@@ -1,8 +1,7 @@
-"""Which pods expect room on which node, and how much room that is.
+"""Nominated pods and the capacity reserved for them.
 
-A pod has to leave room for the others that are nominated to a node and are of no lower priority than it is.
-What they would take is kept by node for the priorities that were asked about, so that neither a change nor a
-question costs a pass over all nominated pods.
+A pod must leave capacity for nominated pods of equal or higher priority. Their usage is cached by node for
+each queried priority, so neither updates nor queries scan all nominated pods.
 
 Pods in flight are no longer in the queue: the others see each of them as an empty pod of priority 0, which
 takes a slot and nothing else.
@@ -51,7 +50,7 @@ class Expected:
 
 
 class Beside(NamedTuple):
-    """Whom a pod must leave room for on a node: pods, and how many empty ones."""
+    """The nominated pods that a pod must respect on a node, and the number of empty placeholders."""
 
     pods: list[int]
     empty: int

@@ -1,7 +1,6 @@
-"""Which pod is where, and the sums over it: the only thing in a round that changes.
+"""Pod placements and their totals: the only mutable part of a round.
 
-Sums are kept up to date by every change, so that a plugin's look at all nodes costs O(N) and never a pass
-over pods.
+Totals are updated incrementally, so a plugin evaluates all nodes in O(N) without scanning pods.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -48,7 +47,7 @@ class State:
     claims : ClaimState or None
         Which claims have which devices; None where nothing has to do with devices.
     nominations : Nominations
-        Which pods expect room on which node; changed by `nominate` and `withdraw`.
+        The nominated pods; changed by `nominate` and `withdraw`.
     dirty_nodes : DirtyNodes
         Which nodes' pods have changed, in order.
     version, nominations_version : int

@@ -1,1 +1,1 @@
-"""The words that all rooms share: names, statuses, resources, domains, messages."""
+"""Shared definitions: names, statuses, resources, domains and messages."""

@@ -1,4 +1,4 @@
-"""Array types that all rooms share: whole numbers and truth values, by node, pod or class."""
+"""Shared integer and Boolean array types, indexed by node, pod or class."""
 
 import numpy as np
 from numpy.typing import NDArray

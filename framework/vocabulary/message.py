@@ -1,4 +1,4 @@
-"""The text of a failed attempt, word for word.
+"""The exact message of a failed scheduling attempt.
 
 Source: kube-scheduler 1.34.1 framework/types.go (FitError).
 """

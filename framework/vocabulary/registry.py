@@ -1,4 +1,4 @@
-"""Registries of plugins: one entry a plugin, and what else goes by its name must agree with it."""
+"""Plugin registries: one entry per plugin, with consistency checks between tables."""
 
 from __future__ import annotations
 
@@ -22,15 +22,13 @@ class PluginEntry(NamedTuple):
     points : frozenset of str
         The extension points that it implements.
     hints : bool
-        Whether it says what a pod that it rejected waits for; without hints any event ends the wait.
+        Whether it has queueing hints; without them any event requeues its pods.
     weight : int
         The default weight of its score; 0 for "no weight given".
     stateless : frozenset of str
-        The points at which it works out by itself what it did not learn in PreFilter or PreScore; at the
-        others it fails.
+        The points at which it recomputes missing PreFilter or PreScore state; at others it fails.
     idle : frozenset of str
-        The points at which it is called and has nothing to say as long as upstream's feature gates are at
-        their defaults.
+        The points at which it does nothing under upstream's default feature gates.
     gate : str or None
         The feature gate without which the plugin is not among the defaults.
     """

@@ -1,4 +1,4 @@
-"""What differs between the releases of kube-scheduler that are rebuilt, one object for each.
+"""The differences between supported kube-scheduler releases, one object for each.
 
 A rule that changed is a field here, and the plugin that follows it reads the field; no plugin compares
 versions.

@@ -1,4 +1,4 @@
-"""What a plugin answers: an expected "no" is a value, never an exception.
+"""Plugin statuses: an expected rejection is a value, not an exception.
 
 Source: kube-scheduler 1.34.1 framework/interface.go.
 """

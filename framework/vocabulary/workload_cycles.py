@@ -1,8 +1,7 @@
-"""What the texts of the workload cycle say about pod groups outside the cycle itself.
+"""Pod group rules of each workload cycle variant that apply outside the cycle itself.
 
-Three texts are rebuilt: KEP-5732 as first proposed, kube-scheduler 1.36 and what came after it.  How a
-group is placed stands in `framework/workload`; here stands who is in the queue, who counts, and which rules
-members keep.
+The variants are KEP-5732 as first proposed, kube-scheduler 1.36, and its successor. This module defines queue
+membership, counting and member rules; `framework/workload` implements placement.
 
 Sources: KEP-5732; kube-scheduler 1.36.2 plugins/gangscheduling, eventhandlers.go, schedule_one_podgroup.go.
 """
@@ -15,7 +14,7 @@ from typing import Final
 
 @dataclass(frozen=True, kw_only=True)
 class WorkloadCycle:
-    """One text of the workload cycle.
+    """One variant of the workload cycle.
 
     Attributes
     ----------
@@ -24,8 +23,8 @@ class WorkloadCycle:
     one_priority : bool
         Whether all members must have the group's priority, from v1alpha3 on.
     counts_schedulable : bool
-        Whether only pods on nodes and pods that a profile could schedule make up `minCount` before anybody is
-        tried; else every pod that names the group does.
+        Whether only bound pods and pods with a profile count towards `minCount` before an attempt; otherwise
+        all members do.
     deleted_lead : bool
         Whether a waiting member that is being deleted still brings its group to its own place in the queue.
     gated_nominate : bool

@@ -1,4 +1,4 @@
-"""What the pods placed in a round did to claims and volumes, and which volumes are left."""
+"""The volume bindings assumed during a round, and the volumes that remain free."""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Shelf:
-    """The free volumes that suit one wish.
+    """The free volumes that match one `Wish`.
 
     Attributes
     ----------

@@ -47,7 +47,7 @@ class Attached(NamedTuple):
 
 
 class Brought(NamedTuple):
-    """What a pod brings; the same for every pod of its class.
+    """The volumes that a pod needs attached; equal within its class.
 
     Attributes
     ----------

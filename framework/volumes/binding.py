@@ -1,7 +1,7 @@
-"""Which volume each claim of a pod would take on a node, and which would have to be made.
+"""The volume that each of a pod's claims would bind or provision on a node.
 
-Claims are served in order of size, the smallest first; each takes the volume reserved for it, else the
-smallest that suits; a claim without one needs a volume made for the node.
+Claims are served smallest first. Each takes its reserved volume, or else the smallest matching one, or else
+needs provisioning.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 """
@@ -32,7 +32,7 @@ ALL: Final = OUT_OF_REACH | NO_VOLUME | NO_SPACE | GONE
 
 @dataclass(frozen=True, slots=True)
 class Bindings:
-    """What placing a pod does: claims that take a volume, claims for which one is made."""
+    """The claims that placing a pod binds to existing volumes, and those that it provisions."""
 
     taken: tuple[tuple[str, int], ...] = ()
     made: tuple[str, ...] = ()
@@ -64,7 +64,7 @@ class Need:
 
 
 class Binder:
-    """Answers for one cluster."""
+    """Finds volume bindings in one cluster."""
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster

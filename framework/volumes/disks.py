@@ -10,7 +10,7 @@ from ...models.kubernetes.volumes import Volume
 
 
 class Disk(NamedTuple):
-    """A disk that can be in one pod's hands only.
+    """A disk that needs exclusive access on a node.
 
     Attributes
     ----------
@@ -21,7 +21,7 @@ class Disk(NamedTuple):
     monitors : frozenset of str
         Of a Ceph block device: one in common makes it the same device.
     shareable : bool
-        Whether it is only read, and so stands beside others that only read it.
+        Whether it is read-only, and so compatible with other read-only users.
     """
 
     kind: str

@@ -1,4 +1,4 @@
-"""In-tree volumes whose work a CSI driver has taken over.
+"""In-tree volumes that are migrated to a CSI driver.
 
 NodeVolumeLimits counts such a volume for its driver; VolumeBinding translates the zone in the volume's node
 affinity to the driver's own label, where the node says that its kubelet has migrated.

@@ -1,7 +1,7 @@
-"""Volumes that wait for a claim, and which claims they suit.
+"""Unbound PersistentVolumes, and the claims that they match.
 
-A claim takes the smallest volume that suits it and can be reached from the node; among equal ones that of the
-smallest name. Volumes that the same nodes reach are one group: to judge a node is to look at its few groups.
+A claim takes the smallest matching volume that the node can access, with ties broken by name. Volumes are
+grouped by accessible nodes, so filtering a node checks only a few groups.
 
 Source: component-helpers storage/volume/pv_helpers.go (FindMatchingVolume).
 """
@@ -25,7 +25,7 @@ Groups = Mapping[int, tuple[int, ...]]
 
 
 class Wish(NamedTuple):
-    """What an unbound claim asks for: all that decides which volumes suit it, and whether one can be made."""
+    """The requirements of an unbound claim that determine matching and provisioning."""
 
     storage_class: str
     size: Quantity

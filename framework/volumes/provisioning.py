@@ -1,7 +1,6 @@
-"""Where a volume can be made for a claim: the class's topology and the driver's free storage.
+"""The nodes for which a claim can be provisioned, by class topology and storage capacity.
 
-A report on free storage is not used up by a claim; the driver renews it. So this depends on nothing that a
-round changes.
+Claims do not consume reported capacity, which only the driver updates, so this is constant in a round.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (checkVolumeProvisions, hasEnoughCapacity).
 """

@@ -1,8 +1,8 @@
-"""Which pods' volumes are the same to every filter, so that the pods may be one class.
+"""Volume signatures, which let pods with equivalent volumes share a class.
 
-A claim that only one pod uses needs no name: the replicas of a StatefulSet, each with a claim of its own, are
-like each other as long as the claims ask for the same, or are bound to volumes within the same reach. What
-several pods share, and what a message names, keeps its name.
+An unshared claim's name is irrelevant: StatefulSet replicas are equivalent if their claims have equal
+requests, or are bound to volumes accessible from the same nodes. Shared objects, and those that appear in
+messages, keep their names.
 """
 
 from collections.abc import Hashable
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class VolumeSignatures:
-    """Keys that are equal for pods whose volumes are alike, as pods that come and as pods that are there."""
+    """Keys that are equal for pods with equivalent volumes, whether pending or running."""
 
     def __init__(self, cluster: "Cluster") -> None:
         self._uses = uses_of(cluster)

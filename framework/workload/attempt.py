@@ -1,4 +1,4 @@
-"""One try of a group in one placement: its pods one after another, no pod is moved again.
+"""One attempt of a group in one placement: pod by pod, without backtracking.
 
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler schedule_one_podgroup.go
 (podGroupSchedulingDefaultAlgorithm).
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Attempt:
-    """What became of a group in a placement.
+    """The outcome of a group in a placement.
 
     Attributes
     ----------

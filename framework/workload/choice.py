@@ -1,4 +1,4 @@
-"""Which text of the workload cycle a profile follows, with the plugins that it runs there."""
+"""The workload cycle variant and plugins that a profile selects."""
 
 from functools import partial
 from typing import TYPE_CHECKING, cast

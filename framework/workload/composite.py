@@ -1,9 +1,9 @@
-"""A tree of groups is tried: placements level by level, children one after another, no way back.
+"""Schedule a group hierarchy level by level and child by child, without backtracking.
 
-A CompositePodGroup is tried in each of its placements, a part of the one that its parent is tried in; there
-its children are tried in order, each beside what its siblings were given, and none is moved again. An early
-child may so take what a later one needs, even more than it needs itself ("resource stealing"). A node is
-feasible with enough children; what is below a node that is not feasible is taken back.
+A CompositePodGroup is tried in each of its placements within its parent's. Its children are tried in order,
+and each keeps its assignment. An early child may therefore take capacity that a later one needs, even beyond
+its own minimum ("resource stealing"). A tree node is feasible with enough children; otherwise its subtree is
+reverted.
 
 Sources: KEP-6012, "CompositePodGroup Scheduling Algorithm" and "Scheduling sequence for PodGroups";
 kube-scheduler schedule_one_podgroup.go (1.37).
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Trial:
-    """What became of a node of a tree.
+    """The outcome of one node of a tree.
 
     Attributes
     ----------

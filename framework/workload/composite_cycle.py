@@ -1,4 +1,4 @@
-"""The workload cycle of a tree of groups: its root is tried as one, bound as one, and makes room as one.
+"""The workload cycle of a group hierarchy, which is attempted, bound and preempts as a unit.
 
 Sources: KEP-6012, "Recursive Scheduling Cycle Execution" and "Preemption triggering rules"; kube-scheduler
 schedule_one_podgroup.go (1.37).

@@ -1,7 +1,7 @@
-"""The workload cycle: a group is tried as one, by the text that its profile chooses.
+"""The workload cycle: attempt a group as a unit, with its profile's variant.
 
-A tree of groups is tried by the text of 1.37, whatever the profile chooses. The cycle changes nothing;
-its outcome tells what it means for each pod, and makes it happen.
+Hierarchies always use the 1.37 variant. The cycle does not change the state; its outcome has each pod's
+result and can apply it.
 
 Sources: KEP-5732, KEP-6012; kube-scheduler schedule_one_podgroup.go (1.36 and later).
 """

@@ -1,6 +1,6 @@
-"""How many devices a group takes at least, and how many there are: bounds for the prefilter.
+"""Bounds for the prefilter: a group's minimum device demand, and the supply.
 
-Counted are devices that a claim has to itself.  Where any device may be shared there is no bound.
+Only exclusive devices are counted. There is no bound if any device may be shared.
 """
 
 from collections import Counter

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class DRATestPlugin(PlacementGenerator, PlacementState):
-    """See the module's docstring."""
+    """Generates placements from the allocations of a group's shared claims."""
 
     name: ClassVar[str] = names.DRA_TEST
 

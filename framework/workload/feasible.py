@@ -1,4 +1,4 @@
-"""Whether a placement may still be, or is, feasible: so many must stand, pods of a group or groups of a tree.
+"""Whether a placement has, or can still reach, the required number of pods or child groups.
 
 Source: kube-scheduler plugins/gangscheduling (PlacementFeasible).
 """

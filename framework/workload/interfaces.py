@@ -27,7 +27,7 @@ class PlacementPlugin(ABC):
 
 
 class PlacementGenerator(PlacementPlugin):
-    """Finds the placements that come into question."""
+    """Generates candidate placements."""
 
     @abstractmethod
     def generate_placements(
@@ -37,7 +37,7 @@ class PlacementGenerator(PlacementPlugin):
 
 
 class PlacementState(PlacementPlugin):
-    """Lets the cluster look as if a placement had been chosen."""
+    """Assumes and reverts a placement in the cluster state."""
 
     @abstractmethod
     def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:

@@ -1,4 +1,4 @@
-"""What became of a group in one cycle, whatever the text of the cycle."""
+"""The outcome of a group's cycle, for any variant."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
@@ -40,14 +40,14 @@ class Member(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GroupCycle(ABC):
-    """What happened to a group; nothing has changed by it yet.
+    """A group's outcome, not yet applied to the state.
 
     Attributes
     ----------
     variant : WorkloadCycleVariant
     info : PodGroupInfo
     refusal : str
-        Why nobody is placed; empty where members are bound.
+        Why no member is placed; empty if members are bound.
     error : bool
         Whether the cycle ended in an error.
     """

@@ -1,4 +1,4 @@
-"""What the plugins of a workload cycle talk about: the group's pods, a placement, an assignment.
+"""The data of workload cycle plugins: a group's pods, placements and assignments.
 
 Source: KEP-5732, "Data Structures".
 """

@@ -1,6 +1,6 @@
-"""The cycle of the proposal and of 1.37: a group is tried where it may win, and bound in the best placement.
+"""The cycle of the proposal and 1.37: try the placements that can win, and bind in the best.
 
-It is one attempt: either enough members find a node in one placement, or nobody is placed.
+Either enough members fit in one placement, or none is placed.
 
 Sources: KEP-5732, "Scheduling Algorithm Phases"; kube-scheduler schedule_one_podgroup.go (1.37).
 """
@@ -33,14 +33,14 @@ WAITING = "pod group is waiting for preemption to complete"
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PlacedCycle(GroupCycle):
-    """What happened to a group.
+    """The outcome of a group's cycle.
 
     Attributes
     ----------
     attempt : Attempt or None
         In the chosen placement; where no placement is feasible, in the first one.  None where there was none.
     preemption : GroupPreemption or None
-        The room that is made for the group.
+        The preemption for the group, if any.
     """
 
     attempt: Attempt | None = None

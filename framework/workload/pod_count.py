@@ -1,7 +1,7 @@
-"""PlacementPodCountScorer: prefers the placement that has room for more pods of the group.
+"""PlacementPodCountScorer: prefers the placement that fits more pods of the group.
 
-Counted are the pods that the placement takes now, and how many more like those of the group's largest pod set
-its nodes have room for.  Source: KEP-5732, "Scheduler Plugins" and "Basic Policy Extension".
+The score is the pods placed now, plus the further pods of the group's largest pod set that would fit. Source:
+KEP-5732, "Scheduler Plugins" and "Basic Policy Extension".
 """
 
 from typing import TYPE_CHECKING, Any, ClassVar

@@ -1,9 +1,9 @@
 """Preemption for a group in 1.37: the whole cluster is one domain, the group one preemptor.
 
-Without all pods of lower priority, is there a place for the group? Then its members keep the nodes they
-found, and as many pods as possible are put back, those whose eviction would break a budget first, each time
-the most important first; what cannot stay is a victim. A group that is evicted whole is put back or leaves as
-one. Fewest violations are not aimed at, as upstream has it.
+If the group fits without all lower-priority pods, its assignment is fixed and as many pods as possible are
+reprieved: first those whose eviction would violate a budget, then the others, each by descending importance.
+The rest are victims. A group that is evicted as a whole is one unit. As upstream, violations are not
+minimised.
 
 Source: KEP-5710; kube-scheduler plugins/defaultpreemption (PodGroupPostFilter).
 """
@@ -40,7 +40,7 @@ NO_PLUGIN: Final = "default preemption plugin is not registered, workload aware 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GroupPreemption:
-    """The room that is made for a group.
+    """The result of a group's preemption.
 
     Attributes
     ----------
@@ -51,8 +51,8 @@ class GroupPreemption:
     violations : frozenset of int
         The victims that break a budget, by upstream's count.
     serves : mapping
-        Member to the victims that leave for it: those on its node, of which the first member there answers
-        for all; victims on other nodes are with the first member.
+        Member -> its victims. The first member on a node gets that node's victims, and the group's first
+        member gets those on other nodes.
     """
 
     assignment: Mapping[int, int]

@@ -1,7 +1,7 @@
-"""Prefiltering of placements: who has less room than the group needs at least is not worth a try.
+"""Skip placements whose free capacity is below a lower bound on the group's demand.
 
-Two bounds, both for the least demanding pod that the group's members could be: the sum of what is free, and
-for each node how many such pods it could take, by resources, slots and devices.
+Two bounds use the members' minimum requests: total free capacity, and the number of such pods that each node
+fits by resources, slots and devices.
 
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check" (Potential Optimization).
 """
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Room:
-    """How much room there is for a group in a state, whatever else the filters say.
+    """The capacity available to a group in a state, ignoring other filters.
 
     Parameters
     ----------

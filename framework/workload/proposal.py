@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 class Proposal(WorkloadCycleVariant):
     """KEP-5732 as first proposed.
 
-    A placement that takes every member beats all that do not; `minCount` decides whether one that does not is
-    feasible at all.  Of those the one that holds most of `desiredCount` pods is best, then the one with the
-    highest sum of scores, then the smallest name.  Groups make no room by preemption.
+    A placement that fits every member beats any partial one, which needs `minCount` to be feasible. Further
+    criteria are the most pods of `desiredCount`, the highest total score, then the smallest name. Groups do
+    not preempt.
     """
 
     preempts: ClassVar[bool] = False

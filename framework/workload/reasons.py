@@ -1,4 +1,4 @@
-"""Why members of a group were left out, in a given state."""
+"""Why members of a group are unscheduled in a given state."""
 
 from typing import TYPE_CHECKING
 

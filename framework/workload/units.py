@@ -1,4 +1,4 @@
-"""What the queue hands out: a pod, or a group or tree of groups at the place of its first member."""
+"""Queue entries: a pod, or a group or hierarchy at the position of its first member."""
 
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING

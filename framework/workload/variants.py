@@ -1,4 +1,4 @@
-"""What the texts of the workload cycle have in common.
+"""The base class of workload cycle variants.
 
 A variant says which groups have a cycle of their own, which plugins run, how many members a placement must
 take to be feasible, how many feasible placements are looked for, and which of them wins.
@@ -38,7 +38,7 @@ Rank = tuple[float, ...]
 
 
 class WorkloadCycleVariant(ABC):
-    """A text of the workload cycle, for one profile of one cluster."""
+    """A variant of the workload cycle, for one profile of one cluster."""
 
     preempts: ClassVar[bool]
 

@@ -1,6 +1,6 @@
-"""Changes of a cluster that `kubestow what-if` tries out, and what is left of a cluster after them.
+"""The cluster changes of `kubestow what-if`, and their result.
 
-A change knows how a file says it (`document`); docs/what-if.md has the format.
+Each change serialises itself with `document`; docs/what-if.md describes the format.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ LIKE: Final = "like:"
 
 @dataclass(frozen=True, slots=True)
 class AddNodes:
-    """Nodes come: copies of a node group's template, or of a node of the input (`like:NODE`)."""
+    """Add copies of a node group's template, or of an existing node (`like:NODE`)."""
 
     source: str
     count: int = 1
@@ -30,7 +30,7 @@ class AddNodes:
 
 @dataclass(frozen=True, slots=True)
 class RemoveNode:
-    """A node is gone, and what ran on it."""
+    """Remove a node and its pods."""
 
     node: str
 
@@ -41,7 +41,7 @@ class RemoveNode:
 
 @dataclass(frozen=True, slots=True)
 class CordonNode:
-    """A node takes no more pods, or takes some again."""
+    """Cordon or uncordon a node."""
 
     node: str
     on: bool = True
@@ -53,7 +53,7 @@ class CordonNode:
 
 @dataclass(frozen=True, slots=True)
 class ZoneDown:
-    """All nodes with a value of a label are gone."""
+    """Remove all nodes with a label value."""
 
     value: str
     key: str = ZONE
@@ -77,7 +77,7 @@ class Outage:
 
 @dataclass(frozen=True, slots=True)
 class ScaleWorkload:
-    """A workload gets another number of replicas (a Job: of parallel pods)."""
+    """Set a workload's replicas, or a Job's parallelism."""
 
     workload: str
     replicas: int
@@ -89,7 +89,7 @@ class ScaleWorkload:
 
 @dataclass(frozen=True, slots=True)
 class SetField:
-    """One field of an object gets a value; null takes the field away."""
+    """Set one field of an object; null removes it."""
 
     target: str
     path: str
@@ -102,7 +102,7 @@ class SetField:
 
 @dataclass(frozen=True, slots=True)
 class Patch:
-    """An object is patched: a JSON merge patch (RFC 7386)."""
+    """Apply a JSON merge patch (RFC 7386) to an object."""
 
     target: str
     merge: Mapping[str, Any]
@@ -114,7 +114,7 @@ class Patch:
 
 @dataclass(frozen=True, slots=True)
 class UseProfile:
-    """The scheduler has another configuration: a KubeSchedulerConfiguration."""
+    """Replace the KubeSchedulerConfiguration."""
 
     configuration: Mapping[str, Any]
 
@@ -125,7 +125,7 @@ class UseProfile:
 
 @dataclass(frozen=True, slots=True)
 class DeletePod:
-    """A pod is gone at once, without the time that it takes to terminate."""
+    """Delete a pod without a grace period."""
 
     pod: str
 
@@ -150,14 +150,14 @@ Change = (
 
 @dataclass(frozen=True, kw_only=True)
 class ChangeSet:
-    """Changes that are made together, one after the other.
+    """Changes that are applied together, in order.
 
     Attributes
     ----------
     name : str
-        What the output calls them.
+        The name used in the output.
     title : str
-        For people.
+        A human-readable description.
     node_groups : tuple of mapping
         Kubernetes objects: a Node for each group, of its name, with that node's ResourceSlices and CSINode.
     changes : tuple of Change
@@ -181,25 +181,25 @@ class ChangeSet:
 
 @dataclass(frozen=True, kw_only=True)
 class Changed:
-    """A cluster after changes, as the API server and the controllers would leave it at once.
+    """A changed cluster, after the API server and controllers have reacted.
 
     Attributes
     ----------
     change_set : ChangeSet
     snapshot : Snapshot
-        Budgets still have the status of before.
+        PodDisruptionBudgets still have their previous status.
     new_nodes, lost_nodes : tuple of str
         Names.
     made_again : mapping
-        Pods whose node is gone and that their controllers make again, with that node.
+        Recreated pods, each with the node that it lost.
     lost : tuple of str
         Pods whose node is gone and that have no controller.
     removed : tuple of str
-        Pods that go without loss: those of DaemonSets and mirrors with their node, copies that are too many.
+        Pods that need no replacement: DaemonSet and mirror pods of removed nodes, and surplus replicas.
     new_pods : tuple of str
-        Pods that a workload got.
+        Pods created for workloads.
     notes : tuple of str
-        What the reader should know.
+        Warnings for the user.
     unreachable : tuple of str
         Nodes in an outage.
     peers : mapping

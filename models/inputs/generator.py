@@ -1,4 +1,4 @@
-"""What a generator of rounds is: its name, what can be set, and in which range."""
+"""The definition of an instance generator: its name, parameters and their ranges."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ Value: TypeAlias = int | float | str
 
 @dataclass(frozen=True, kw_only=True)
 class Knob:
-    """Something about a family that can be set.
+    """A generator parameter.
 
     Attributes
     ----------
     name : str
         As it is written: `NAME=VALUE`.
     default : int, float or str
-        Its type is that of all values.
+        Also determines the parameter's type.
     about : str
-        What it does, and how what is drawn with it is distributed.
+        Its effect, and the distribution of the values drawn with it.
     unit : str
-        What is counted; "share" for a part of one.
+        The unit; "share" for a fraction.
     least, most : float
-        The range, both ends included; of numbers only.
+        The inclusive range of a numeric parameter.
     choices : tuple of str
-        All values, of a text.
+        The allowed values of a string parameter.
     """
 
     name: str
@@ -92,9 +92,9 @@ class Family:
     Attributes
     ----------
     name, title : str
-        What it is called, and what stands in its rounds.
+        Its name and description.
     knobs : tuple of Knob
-        What can be set beside the seed.
+        Its parameters, other than the seed.
     make : callable
         From the seed and a value for every knob, by keyword, to Kubernetes objects as JSON values.
     """

@@ -1,7 +1,7 @@
-"""Nodes that can be bought, and what is bought of them (docs/provision.md).
+"""Purchasable nodes and purchases (docs/provision.md).
 
-A node group in one zone is an offer: copies of one node at one price. Limits of a group hold over its zones.
-Prices are whole millionths, so that sums of them are exact.
+An offer is a node group in one zone: identical nodes at one price. A group's limits apply across its zones.
+Prices are integer millionths, so that sums are exact.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class Offer:
     Attributes
     ----------
     name : str
-        Of the template's Node, and the beginning of the names of new nodes.
+        The template Node's name, and the prefix of new node names.
     group, zone : str
         `zone` is empty where the template has none.
     objects : tuple of mapping
@@ -34,7 +34,7 @@ class Offer:
     price : int
         Of one node, in millionths.
     stock : int or None
-        How many can be had; None where that is not known.
+        The number available; None if unknown.
     """
 
     name: str
@@ -47,7 +47,7 @@ class Offer:
 
 @dataclass(frozen=True, kw_only=True)
 class GroupLimits:
-    """How many nodes of a group are bought at least and at most, over all zones; None is no limit."""
+    """The minimum and maximum new nodes of a group, across zones; None means no limit."""
 
     name: str
     least: int = 0

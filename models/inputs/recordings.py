@@ -1,7 +1,6 @@
-"""What people who study the queue feed it with: one change and a waiting pod, or a whole script.
+"""Inputs of `hints` and `queue`: one change with a pending pod, or a whole script.
 
-Objects are read as they are, without defaults and without the API server's checks: a hint has to cope with a
-malformed selector, too.
+Objects are neither defaulted nor validated, because hints must also handle malformed selectors.
 """
 
 from collections.abc import Mapping
@@ -18,7 +17,7 @@ Operation = Literal["event", "pop", "fail", "bound", "activate", "wait", "tick",
 
 @dataclass(frozen=True, slots=True)
 class HintCase:
-    """The question whether a change wakes a pod.
+    """A test of whether a change requeues a pod.
 
     Attributes
     ----------
@@ -27,13 +26,13 @@ class HintCase:
     plugin : str
         The only plugin that rejected the pod.
     pod : Pod
-        It waits.
+        The pending pod.
     old, new : KubeObject or None
         The object that changes; both are None for a kind that is not read.
     objects : tuple of KubeObject
         The rest of the cluster.
     time : datetime or None
-        That nothing happened but that it is this time now.
+        The current time, for a time event.
     configuration : KubeSchedulerConfiguration or None
         Profiles, if `objects` has one.
     """
@@ -64,7 +63,7 @@ class Step:
     pod : str
         `namespace/name`, of `fail`, `bound` and `activate`.
     plugins, pending : tuple of str
-        Who ended the attempt, of `fail`.
+        The plugins that ended the attempt, for `fail`.
     """
 
     at: float
@@ -89,13 +88,13 @@ class Timeline:
     Attributes
     ----------
     file : str
-        Where it stands.
+        The source file.
     name, what : str
-        What it is called, and what it shows.
+        Its name and description.
     objects : tuple of KubeObject
         The cluster at the start.
     start : datetime
-        The time of day then.
+        The initial time.
     configuration : KubeSchedulerConfiguration or None
         Profiles and backoffs, if `objects` has one.
     steps : tuple of Step

@@ -19,7 +19,7 @@ Expander = Literal["least-waste", "price", "random"]
 
 @dataclass(frozen=True, slots=True)
 class Put:
-    """Objects come, or replace those of their kind and key."""
+    """Create objects, or replace those with the same kind and key."""
 
     objects: tuple[KubeObject, ...]
 
@@ -34,7 +34,7 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """A workload gets another number of replicas (a Job: of parallel pods)."""
+    """Set a workload's replicas, or a Job's parallelism."""
 
     kind: str
     key: str
@@ -51,14 +51,14 @@ class Cordon:
 
 @dataclass(frozen=True, slots=True)
 class Drain:
-    """A node is cordoned and its pods are evicted, again and again where a budget refuses."""
+    """Cordon a node and evict its pods, retrying while a PodDisruptionBudget blocks them."""
 
     node: str
 
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """All nodes with a value of a label stop answering, or answer again."""
+    """All nodes with a label value become unreachable, or recover."""
 
     key: str
     value: str
@@ -67,7 +67,7 @@ class Zone:
 
 @dataclass(frozen=True, slots=True)
 class Stock:
-    """A node group is sold out, or can be had again."""
+    """A node group sells out, or becomes available again."""
 
     group: str
     out: bool = True
@@ -75,7 +75,7 @@ class Stock:
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """What arrives: pods of one template, how often in relation to others, and how long each runs.
+    """A kind of arriving pod: its template, relative frequency and run time.
 
     Attributes
     ----------
@@ -124,23 +124,23 @@ class TimedEvent:
 
 @dataclass(frozen=True, slots=True)
 class NodeGroup:
-    """Machines that the autoscaler can have.
+    """A node group that the autoscaler can scale.
 
     Attributes
     ----------
     name : str
     template : Node
-        A node of the group but for its name.
+        The template of its nodes.
     least, most : int
-        How many there may be.
+        The minimum and maximum size.
     price : float
         Of one node for an hour.
     provisioning : int
         From the order to the node's arrival (nanoseconds).
     sold_out : bool
-        Whether the scenario starts with none to be had.
+        Whether it is initially sold out.
     refusal : int
-        From the order to the cloud's answer that there is none.
+        The delay before the cloud provider reports a stockout.
     """
 
     name: str
@@ -165,9 +165,9 @@ class Autoscaler:
     expander : str
         How one group is chosen among several that help.
     backoff, longest_backoff : int
-        How long a group that failed is left alone: doubled each time up to the limit.
+        The initial and maximum backoff of a failed group; it doubles each time.
     unneeded : int
-        How long a node stays empty before it is given back; 0 keeps it.
+        How long a node stays empty before it is removed; 0 keeps it.
     seed : int
         Of the expander `random`, added to the scenario's.
     """
@@ -183,7 +183,7 @@ class Autoscaler:
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """How long things take in the simulated cluster (nanoseconds).
+    """Delays in the simulated cluster, in nanoseconds.
 
     Attributes
     ----------
@@ -198,7 +198,7 @@ class Pace:
     retry : int
         Between two attempts of a drain to evict a pod.
     dark : int
-        How long a silent node's pods are kept that do not say so themselves.
+        How long pods tolerate an unreachable node, unless they specify it.
     driver : int
         How long a driver takes to prepare a new claim (the proposal's DRA example); 0 asks no driver.
     optimal : int
@@ -220,7 +220,7 @@ class Pace:
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """See the module's docstring.
+    """An initial cluster and its timed events.
 
     Attributes
     ----------
@@ -232,7 +232,7 @@ class Scenario:
     events : tuple of TimedEvent
         In the order of their times.
     facts : mapping
-        What is known about the outcome; only tests read it.
+        Expected results; only tests read them.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""What each kind of step costs, and how far steps go: the prices of `kubestow suggest` (docs/suggest.md)."""
+"""Costs and limits of the steps that `kubestow suggest` considers (docs/suggest.md)."""
 
 from __future__ import annotations
 
@@ -63,15 +63,15 @@ class StepCosts:
     Attributes
     ----------
     costs : mapping
-        Kind of step to its cost, a whole number from 1 on; kinds without one are not in the menu.
+        Step kind -> a positive integer cost; kinds without one are not considered.
     max_skew : int
-        By how much a `maxSkew` grows at most.
+        The maximum increase of `maxSkew`.
     budget : int
         How many more disruptions a budget allows at most.
     priority : int
         The highest priority that is given.
     request : Fraction
-        The least share of a request that is left of it.
+        The smallest fraction to which a request is reduced.
     """
 
     costs: Mapping[str, int] = field(default_factory=lambda: DEFAULT_COSTS)

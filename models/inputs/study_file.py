@@ -1,4 +1,4 @@
-"""A study as a file says it: instances × schedulers × variants × seeds (docs/studies.md has the format)."""
+"""The study file: instances × schedulers × variants × seeds (docs/studies.md)."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ Path = Annotated[str, Field(min_length=1)]
 
 
 class StudyPart(BaseModel):
-    """Part of a study file: frozen, camelCase, and nothing that is not known."""
+    """Part of a study file: frozen, camelCase, with unknown fields rejected."""
 
     model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True, extra="forbid")
 
@@ -143,12 +143,11 @@ class Source(StudyPart):
     arguments : mapping
         `with` in a file: the generator's other arguments, or the options of openb.
     cluster : str, mapping or None
-        What the objects of a trace come to: a path, or a map as a scenario has it.
+        The cluster that a trace runs on: a path, or a map as in a scenario.
     at : tuple of str
-        An instance for each: what the trace has at this time.
+        Times at which to take an instance from the trace.
     every : str or None
-        An instance for what the trace has at each multiple of this time. With neither, the whole trace is
-        one batch.
+        An interval at which to take instances. Without `at` or `every`, the whole trace is one batch.
     family : str or None
         What the report groups by; by default the generator, `bundled`, or the path as it is written.
     """
@@ -195,7 +194,7 @@ class Variant(StudyPart):
     Attributes
     ----------
     kube_version, feature_gates
-        Whose kube-scheduler, and what is switched off (`Name=false,...`, in a file also as a map).
+        The kube-scheduler release, and feature gates (`Name=false,...` or a map).
     configuration : str or None
         A file with a KubeSchedulerConfiguration in place of the instance's own.
     changes : tuple of str
@@ -254,12 +253,11 @@ class StudyFile(StudyPart):
     Attributes
     ----------
     time_limit : float
-        Seconds for a run of a variant that says nothing of its own.
+        Seconds per run, unless the variant overrides it.
     work_limit : float or None
         Deterministic work units for each run, in place of any time limit.
     threads : int
-        Threads of the solver in each run. They are part of what a run is: how many runs go on at a time is
-        not, and is said on the command line.
+        Solver threads per run. They are part of a run's identity, unlike the number of parallel runs.
     seeds : tuple of int
         Seeds of the search; greedy has none and runs once.
     """

@@ -1,7 +1,7 @@
-"""A suite of instances, and what is the best that is known of each (docs/regress.md).
+"""A regression suite and its best-known values (docs/regress.md).
 
-A suite says which rounds are solved and how. What is known of a round stands beside it: for each scheduler
-the best vector of tiers that was ever reached, each tier with the best bound on it.
+A suite lists rounds and how to solve them. A separate file stores each scheduler's best tier vector for each
+round, with the best bound on each tier.
 """
 
 from __future__ import annotations
@@ -59,9 +59,9 @@ class Suite:
     Attributes
     ----------
     file : str
-        The file that says it.
+        The suite file.
     known_file : str
-        The file of what is known of its rounds, which need not exist.
+        The file of best-known values, which need not exist.
     instances : tuple of SuiteInstance
         In the order of the file.
     time_limit : float
@@ -112,7 +112,7 @@ class SuiteRound:
 
 @dataclass(frozen=True, kw_only=True)
 class KnownTier:
-    """The best that is known of one tier of one scheduler.
+    """The best-known value and bound of one scheduler's tier.
 
     Attributes
     ----------
@@ -136,14 +136,14 @@ class KnownTier:
 
 @dataclass(frozen=True, kw_only=True)
 class KnownInstance:
-    """The best that is known of one round.
+    """The best-known results of one round.
 
     Attributes
     ----------
     input : str
         A hash of the files that it was read from.
     rules : str
-        Whose rules it was solved by, in words: release, gates that are off, preference.
+        A description of the release, disabled gates and preference used.
     tiers : mapping
         Scheduler (greedy, optimal) -> its tiers, the most important first.
     """

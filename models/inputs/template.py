@@ -1,4 +1,4 @@
-"""A pod, or a gang of like pods, of which a cluster is to take as many copies as it can (docs/fit.md)."""
+"""The pod or gang that `fit` copies (docs/fit.md)."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""Affinities: which nodes a pod wants, and beside which pods."""
+"""Node affinity and inter-pod affinity."""
 
 from .base import Int32, KubeModel, Texts, shared
 from .label_selectors import LabelSelector, NodeSelector, NodeSelectorTerm
 
 
 class PreferredSchedulingTerm(KubeModel):
-    """A wish for nodes, with a weight of 1 to 100."""
+    """A preferred node affinity term, with a weight of 1 to 100."""
 
     weight: Int32
     preference: NodeSelectorTerm = shared(NodeSelectorTerm())
@@ -44,14 +44,14 @@ class PodAffinityTerm(KubeModel):
 
 
 class WeightedPodAffinityTerm(KubeModel):
-    """A wish about other pods, with a weight of 1 to 100."""
+    """A preferred pod affinity term, with a weight of 1 to 100."""
 
     weight: Int32
     pod_affinity_term: PodAffinityTerm
 
 
 class PodAffinity(KubeModel):
-    """Pods to be beside; as `podAntiAffinity`, pods to be apart from."""
+    """The terms of `podAffinity` or `podAntiAffinity`."""
 
     required_during_scheduling_ignored_during_execution: tuple[PodAffinityTerm, ...] = ()
     preferred_during_scheduling_ignored_during_execution: tuple[WeightedPodAffinityTerm, ...] = ()

@@ -1,4 +1,4 @@
-"""The annotations that a rule reads; all others play no part."""
+"""The annotations that affect scheduling; all others are ignored."""
 
 from typing import Final
 

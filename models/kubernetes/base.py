@@ -1,10 +1,9 @@
-"""The common ground of every Kubernetes object that kubestow reads.
+"""Base classes and field types of Kubernetes objects.
 
-Objects are immutable, are read in the API's camelCase and are used in snake_case (`max_skew` is `maxSkew`,
-`host_ip` is `hostIP`). Unknown fields are ignored and a null is read as if the field were absent, as the API
-server does; a null in a list is an entry without fields. Lists become tuples, maps become dictionaries; an
-optional field is None unless the API server fills in a default, in which case that default is used. Types are
-the API's: `"3"` is no number, 3 is no text.
+Objects are immutable, read in camelCase and used in snake_case (`maxSkew` is `max_skew`, `hostIP` is
+`host_ip`). As in the API server, unknown fields are ignored, null means absent, and a null list item is an
+empty entry. Lists become tuples and maps dictionaries. An optional field has the API server's default, or
+else None. Types are strict: `"3"` is not a number, and 3 is not a string.
 """
 
 import re
@@ -112,7 +111,7 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_null_items_are_empty)]
 
 
 class Kept(dict[object, dict[bytes, Any]]):
-    """Values that a reading of many objects has made already, by field and text; pydantic's `context`."""
+    """A cache of parsed values by field and text, passed as pydantic's `context`."""
 
 
 def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:

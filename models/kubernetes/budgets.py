@@ -1,14 +1,13 @@
-"""The status of disruption budgets, where an input lacks it.
+"""Compute the status of PodDisruptionBudgets if the input lacks it.
 
-The disruption controller's sums:
+The disruption controller's formulas:
 
     allowed = max(0, healthy - desired),  0 where no pod is expected
     desired = minAvailable, or expected - maxUnavailable (at least 0); percentages are of expected, rounded up
     expected = sum of the scales of the controllers of the matching pods
 
-A controller that the input does not hold, and a pod without one, count for the matching pods that are there:
-upstream would refuse to allow any disruption of them, but an input without the status was not made by
-upstream.
+Pods with a missing controller, or none, each count as one expected pod. Upstream would allow no disruption of
+them, but an input without a status did not come from upstream.
 
 Source: kubernetes pkg/controller/disruption/disruption.go.
 """

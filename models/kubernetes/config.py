@@ -111,11 +111,11 @@ class DynamicResourcesArgs(PluginArgs):
 
 
 class GangSchedulingArgs(PluginArgs):
-    """Arguments of GangScheduling: which text of the workload cycle runs. They are ours, upstream has none.
+    """Arguments of GangScheduling that select the workload cycle variant; upstream has none.
 
-    `workload_cycle` is Proposal (KEP-5732 as first proposed) or Current (that of the release, the newest
-    one where the release has none); absent it is the release's, Proposal in 1.34.  `placement_plugins` are
-    the proposal's plugins beside TopologyPlacementPlugin, which always runs.
+    `workload_cycle` is Proposal (KEP-5732 as first proposed) or Current (the release's, or the newest if it
+    has none). The default is the release's, and Proposal in 1.34. `placement_plugins` are the proposal's
+    plugins other than TopologyPlacementPlugin, which always runs.
     """
 
     workload_cycle: Literal["Proposal", "Current"] | None = None

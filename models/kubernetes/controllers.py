@@ -99,14 +99,14 @@ class StatefulSet(KubeObject):
 
 
 class RollingUpdate(KubeModel):
-    """How many pods a rollout may have too many, or too few; a number or a percentage."""
+    """A rollout's maxSurge and maxUnavailable, each a number or a percentage."""
 
     max_surge: IntOrText = "25%"
     max_unavailable: IntOrText = "25%"
 
 
 class DeploymentStrategy(KubeModel):
-    """How a rollout replaces pods: little by little, or all at once (Recreate)."""
+    """The rollout strategy: RollingUpdate or Recreate."""
 
     empty_is_absent: ClassVar = frozenset({"type"})
 
@@ -115,7 +115,7 @@ class DeploymentStrategy(KubeModel):
 
 
 class DeploymentSpec(KubeModel):
-    """How many pods of which template."""
+    """A replica count, pod template and rollout strategy."""
 
     replicas: Int32 = 1
     selector: LabelSelector | None = None
@@ -177,7 +177,7 @@ class JobSpec(KubeModel):
 
 
 class JobStatus(KubeModel):
-    """How far a job is."""
+    """The progress of a Job."""
 
     active: Int32 = 0
     succeeded: Int32 = 0

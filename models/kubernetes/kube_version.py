@@ -1,4 +1,4 @@
-"""Whose kube-scheduler is rebuilt: the minor releases that are known."""
+"""The supported kube-scheduler releases."""
 
 from __future__ import annotations
 

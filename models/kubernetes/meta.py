@@ -26,7 +26,7 @@ def generated_name(base: str, number: int) -> str:
 
 
 class OwnerReference(KubeModel):
-    """Who made an object; the one with `controller` set manages it."""
+    """An object's owner; the one with `controller` set manages it."""
 
     api_version: str = ""
     kind: str = ""

@@ -1,4 +1,4 @@
-"""Nodes: what they offer, and whom they keep away."""
+"""Nodes, their resources and their taints."""
 
 from typing import ClassVar, Final, Literal, Self
 
@@ -15,7 +15,7 @@ TaintEffect = Literal["NoSchedule", "PreferNoSchedule", "NoExecute"]
 
 
 class Taint(KubeModel):
-    """A mark that keeps pods away unless they tolerate it."""
+    """A taint, which repels pods that do not tolerate it."""
 
     key: str
     value: str = ""
@@ -24,7 +24,7 @@ class Taint(KubeModel):
 
 
 class NodeSpec(KubeModel):
-    """What an administrator decided about a node."""
+    """The scheduling fields of a node's spec."""
 
     unschedulable: Bool = False
     taints: tuple[Taint, ...] = ()

@@ -110,7 +110,7 @@ Containers = Annotated[tuple[Container, ...], kept_once(_trim)]
 
 
 class Toleration(KubeModel):
-    """Which taints a pod puts up with; an empty effect means all effects, an empty key all keys."""
+    """A toleration; an empty effect matches all effects, and an empty key all keys."""
 
     empty_is_absent: ClassVar = frozenset({"operator"})
 
@@ -169,7 +169,7 @@ class PodSchedulingGroup(KubeModel):
 
 
 class PodSpec(KubeModel):
-    """What a pod asks for."""
+    """The scheduling fields of a pod's spec."""
 
     empty_is_absent: ClassVar = frozenset({"schedulerName", "restartPolicy"})
 
@@ -232,7 +232,7 @@ class PodExtendedResourceClaimStatus(KubeModel):
 
 
 class PodStatus(KubeModel):
-    """Where a pod stands. `phase` is None where the input has none."""
+    """A pod's status; `phase` is None if absent."""
 
     phase: str | None = None
     conditions: tuple[Condition, ...] = ()

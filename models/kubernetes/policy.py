@@ -32,9 +32,9 @@ class PodDisruptionBudgetSpec(KubeModel):
 
 
 class PodDisruptionBudgetStatus(KubeModel):
-    """What the disruption controller found; `disruptions_allowed` is None where the input lacks it.
+    """A budget's status; `disruptions_allowed` is None if absent.
 
-    `disrupted_pods` maps names of pods whose eviction is already paid for to the time of that eviction.
+    `disrupted_pods` maps pods that are already charged to the budget to their eviction times.
     """
 
     disruptions_allowed: Int32 | None = None

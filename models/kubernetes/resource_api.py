@@ -69,7 +69,7 @@ class CapacityRequestPolicy(KubeModel):
 
 
 class DeviceCapacity(KubeModel):
-    """An amount of something that a device has."""
+    """One capacity of a device."""
 
     value: DeviceQuantity = Fraction(0)
     request_policy: CapacityRequestPolicy | None = None
@@ -102,7 +102,7 @@ class DeviceCounterConsumption(KubeModel):
 
 
 class DeviceTaint(KubeModel):
-    """A mark that keeps claims away from a device unless they tolerate it."""
+    """A device taint, which repels requests that do not tolerate it."""
 
     key: str
     value: str = ""
@@ -111,7 +111,7 @@ class DeviceTaint(KubeModel):
 
 
 class DeviceToleration(KubeModel):
-    """Which device taints a request puts up with; an empty effect means all, and so does an empty key."""
+    """A toleration of device taints; an empty effect or key matches all."""
 
     empty_is_absent: ClassVar = frozenset({"operator"})
 
@@ -286,7 +286,7 @@ class AllocationResult(KubeModel):
 
 
 class ResourceClaimConsumerReference(KubeModel):
-    """Who uses a claim: a pod (`pods`) or a pod group (`podgroups`)."""
+    """A claim's consumer: a pod (`pods`) or a pod group (`podgroups`)."""
 
     api_group: str = ""
     resource: str = ""
@@ -295,7 +295,7 @@ class ResourceClaimConsumerReference(KubeModel):
 
 
 class AllocatedDeviceStatus(KubeModel):
-    """What a driver says of a device that a claim has."""
+    """The driver-reported status of an allocated device."""
 
     driver: str = ""
     pool: str = ""
@@ -305,7 +305,7 @@ class AllocatedDeviceStatus(KubeModel):
 
 
 class ResourceClaimStatus(KubeModel):
-    """Where a claim stands; `allocation` is None until devices are chosen."""
+    """A claim's status; `allocation` is None until it is allocated."""
 
     allocation: AllocationResult | None = None
     reserved_for: tuple[ResourceClaimConsumerReference, ...] = ()
@@ -313,7 +313,7 @@ class ResourceClaimStatus(KubeModel):
 
 
 class ResourceClaim(KubeObject):
-    """A claim to devices."""
+    """A request for devices."""
 
     api_version: str = "resource.k8s.io/v1"
     kind: str = "ResourceClaim"
@@ -350,7 +350,7 @@ class ResourceClaimTemplate(KubeObject):
 
 
 class DeviceClassSpec(KubeModel):
-    """Which devices are of a class, what drivers are told of them, and the extended resource, if any."""
+    """A class's selectors, driver configuration and optional extended resource."""
 
     selectors: tuple[DeviceSelector, ...] = ()
     extended_resource_name: str | None = None

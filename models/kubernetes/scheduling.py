@@ -54,7 +54,7 @@ class SchedulingPolicy(KubeModel):
 class TopologyConstraint(KubeModel):
     """All pods of the group in one domain of this node label.
 
-    `mode` is in no served version: Preferred is KEP-5732's future extension, a wish and no condition.
+    No served version has `mode`: Preferred is a soft constraint that KEP-5732 proposes for the future.
     """
 
     key: str = Field(validation_alias=AliasChoices("key", "topologyKey", "level"))
@@ -104,7 +104,7 @@ class PodGroupTemplate(GroupSpec):
 
 
 class CompositePodGroupTemplate(GroupSpec):
-    """A named group of groups of a Workload, with the templates of its children (KEP-6012)."""
+    """A Workload's template of a composite group, with its children's templates (KEP-6012)."""
 
     early_modes: ClassVar[Mapping[str, DisruptionMode]] = {}  # v1alpha2 has no groups of groups
 
@@ -164,13 +164,13 @@ class PodGroupSpec(GroupSpec):
 
 
 class CompositePodGroupSpec(PodGroupSpec):
-    """One group of groups at run time."""
+    """The spec of a CompositePodGroup."""
 
     early_modes: ClassVar[Mapping[str, DisruptionMode]] = {}  # v1alpha2 has no groups of groups
 
 
 class PodGroupStatus(KubeModel):
-    """What became of a group."""
+    """The status of a PodGroup."""
 
     conditions: tuple[Condition, ...] = ()
     resource_claim_statuses: tuple[PodResourceClaimStatus, ...] = ()

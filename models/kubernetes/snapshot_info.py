@@ -1,4 +1,4 @@
-"""What a snapshot that kubestow took of a live cluster says about itself."""
+"""Metadata of a snapshot taken from a live cluster."""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime
@@ -14,7 +14,7 @@ class SnapshotInfo(KubeObject):
     Attributes
     ----------
     notes : tuple of str
-        What may make the answer another one than that of the cluster.
+        Reasons why results may differ from the live cluster's.
     """
 
     namespaced: ClassVar[bool] = False

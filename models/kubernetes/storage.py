@@ -73,7 +73,7 @@ class PersistentVolumeSpec(InTreeSources):
 
 
 class PersistentVolumeStatus(KubeModel):
-    """Where a volume stands; `phase` is None where the input has none."""
+    """A volume's status; `phase` is None if absent."""
 
     phase: str | None = None
 
@@ -90,7 +90,7 @@ class PersistentVolume(KubeObject):
 
 
 class PersistentVolumeClaimStatus(KubeModel):
-    """Where a claim stands; `phase` is None where the input has none."""
+    """A claim's status; `phase` is None if absent."""
 
     phase: str | None = None
     access_modes: Texts = ()
@@ -98,7 +98,7 @@ class PersistentVolumeClaimStatus(KubeModel):
 
 
 class PersistentVolumeClaim(KubeObject):
-    """A wish for a piece of storage."""
+    """A request for storage."""
 
     api_version: str = "v1"
     kind: str = "PersistentVolumeClaim"
@@ -156,7 +156,7 @@ class CSINodeSpec(KubeModel):
 
 
 class CSINode(KubeObject):
-    """What CSI drivers said about the node of the same name."""
+    """The CSI drivers of the node with the same name."""
 
     namespaced: ClassVar[bool] = False
 

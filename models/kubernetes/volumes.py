@@ -75,7 +75,7 @@ class CSIVolumeSource(KubeModel):
 
 
 class GCEPersistentDiskVolumeSource(KubeModel):
-    """A disk of Google's cloud."""
+    """A GCE persistent disk."""
 
     pd_name: str
     fs_type: str | None = None
@@ -84,7 +84,7 @@ class GCEPersistentDiskVolumeSource(KubeModel):
 
 
 class AWSElasticBlockStoreVolumeSource(KubeModel):
-    """A disk of Amazon's cloud."""
+    """An AWS EBS volume."""
 
     volume_id: str
     fs_type: str | None = None
@@ -113,7 +113,7 @@ class RBDVolumeSource(KubeModel):
 
 
 class AzureDiskVolumeSource(KubeModel):
-    """A disk of Microsoft's cloud."""
+    """An Azure disk."""
 
     disk_name: str = ""
     disk_uri: str = ""
@@ -121,7 +121,7 @@ class AzureDiskVolumeSource(KubeModel):
 
 
 class AzureFileVolumeSource(KubeModel):
-    """A file share of Microsoft's cloud."""
+    """An Azure file share."""
 
     secret_name: str = ""
     share_name: str = ""

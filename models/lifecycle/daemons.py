@@ -1,4 +1,4 @@
-"""Pods that belong to their node: those of DaemonSets, and mirrors of what a kubelet runs by itself."""
+"""Node-bound pods: DaemonSet pods and mirrors of static pods."""
 
 from typing import Final
 

@@ -1,8 +1,7 @@
-"""What becomes of a cluster when pods leave: their claims, and those that their controllers make again.
+"""Remove pods from a cluster, release their claims, and recreate those with controllers.
 
-A pod that is made again has the same name and comes from the pod factory. Claims that were made for it
-alone are made again, too, and so are its ephemeral volumes; a claim that others share is released, and has no
-devices any more where it was the last one that held it.
+A recreated pod keeps its name and comes from the pod factory. Its own claims and ephemeral volumes are
+recreated too. A shared claim is released, and deallocated if the pod was its last consumer.
 
 Sources: kubernetes pkg/controller/{podgc,resourceclaim,volume/ephemeral}.
 """

@@ -1,7 +1,7 @@
-"""The status of disruption budgets after a cluster has changed.
+"""Update the status of PodDisruptionBudgets after a cluster change.
 
-A budget whose pods or workloads count as before keeps its status, computed or as the API server had it; one
-whose status was set by hand keeps that. Every other one is counted anew, as the disruption controller does.
+A budget keeps its status if its pod and workload counts are unchanged, or if the status was set by hand.
+Others are recomputed as the disruption controller does.
 """
 
 from __future__ import annotations

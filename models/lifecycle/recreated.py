@@ -21,7 +21,7 @@ _SUFFIX: Final = "-moved"
 
 @dataclass(frozen=True)
 class WithReplacements:
-    """A snapshot in which pods that may move stand beside the pods that would replace them.
+    """A snapshot with both the movable pods and their replacements.
 
     Attributes
     ----------

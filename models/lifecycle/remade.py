@@ -1,4 +1,4 @@
-"""Pods that their controllers make once more."""
+"""Pods that their controllers recreate."""
 
 from datetime import datetime
 

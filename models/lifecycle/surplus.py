@@ -1,4 +1,4 @@
-"""Which copies of a workload go first when it has too many.
+"""The order in which a workload deletes pods when it scales down.
 
 Source: kubernetes pkg/controller/controller_utils.go (ActivePods).
 """

@@ -1,4 +1,4 @@
-"""The document of `kubestow provision --consolidate`: nodes bought and returned, and the moves between."""
+"""The document of `kubestow provision --consolidate`: added nodes, moves and removed nodes."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
-"""Documents that are written without a model of their own: their shapes, for schemas and for tests.
+"""Schemas of the documents that commands write as plain dictionaries.
 
-A trace of a large cluster has hundreds of millions of values, so commands write these documents as plain
-dictionaries. What stands here is held to what they print by `tests/models/test_schemas.py`, field by field. A
-field that is None by default is left out where it says nothing.
+A large trace has hundreds of millions of values, too many for models. `tests/models/test_schemas.py`
+validates the output against these schemas. A field whose default is None is omitted if unset.
 """
 
 from __future__ import annotations

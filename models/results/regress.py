@@ -1,4 +1,4 @@
-"""The document of `kubestow regress run` and `check`: rounds beside the best that is known of them."""
+"""The document of `kubestow regress run` and `check`: results compared with best-known values."""
 
 from __future__ import annotations
 

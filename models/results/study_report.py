@@ -1,4 +1,4 @@
-"""The document of `kubestow study-report`: what is said of the runs of a study, each number with its n."""
+"""The document of `kubestow study-report`: a study's statistics, each with its sample size."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The document of `kubestow study STUDY.yaml --into DIR -o json`: how far the folder is."""
+"""The document of `kubestow study STUDY.yaml --into DIR -o json`: the study's progress."""
 
 from __future__ import annotations
 

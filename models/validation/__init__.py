@@ -1,8 +1,7 @@
-"""What the API server would refuse, one rule a room, for the fields that are read.
+"""API server validation of the fields that kubestow reads.
 
-The rules here hold for every object, those of `creation` for new ones. An object that the API server accepts
-is never refused. Types and closed sets of values are the models' own; they are told in the same words
-(`reading`).
+These rules apply to all objects, and those of `creation` to new ones only. An object that the API server
+accepts is never rejected. The models check types and enums, and `reading` formats their errors.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""What a validator finds: the field at fault and what would be right."""
+"""Validation errors: the invalid field and its remedy."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping

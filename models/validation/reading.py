@@ -1,4 +1,4 @@
-"""From raw objects to models, with pydantic's complaints told as one line in the API's spelling."""
+"""Parse raw objects into models, reporting pydantic errors as one line with API field paths."""
 
 import re
 from collections.abc import Mapping

@@ -1,6 +1,6 @@
 """Requests and limits of containers and pods, and amounts that nodes offer.
 
-Not demanded, though the API server does: a limit beside each request of an extended resource. The scheduler
+Required by the API server but not here: a limit beside each request of an extended resource. The scheduler
 does not need it, and inputs made for a study often leave the limits out.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements).

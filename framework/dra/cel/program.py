@@ -1,4 +1,4 @@
-"""Compiling a selector and asking it about a device."""
+"""Compile a selector and evaluate it on a device."""
 
 import re
 from collections.abc import Mapping

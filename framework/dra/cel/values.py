@@ -1,4 +1,4 @@
-"""How Kubernetes' own types travel through CEL: quantities, addresses and URLs as maps, versions as lists.
+"""Kubernetes types in CEL: quantities, addresses and URLs are maps, and versions are lists.
 
 The runtime chooses an overload by the kind of the argument (map, list, text ...), so types that share a
 function's name must differ in kind: `compareTo` is one function on maps and another on lists.

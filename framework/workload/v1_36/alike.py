@@ -1,7 +1,6 @@
-"""How many members of a group that are all alike find a node, without placing them one after another.
+"""Count how many equivalent members fit, without placing them one by one.
 
-Where members see no more of each other than what they take of the node that they are on, the order in which
-nodes fill up does not matter: together they take as many members as each takes for itself.
+If members interact only through node capacity, the filling order is irrelevant and per-node counts add up.
 """
 
 from collections.abc import Hashable
@@ -51,7 +50,7 @@ class _Room(NamedTuple):
 
 
 class Alike:
-    """The members of a group that are alike, and see of each other no more than what they take of a node."""
+    """Equivalent members of a group that interact only through node capacity."""
 
     def __init__(self, variant: "V1_36", info: PodGroupInfo) -> None:
         self._framework = framework_for(variant.cluster, info.pods[0])

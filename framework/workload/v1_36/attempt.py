@@ -1,7 +1,7 @@
-"""One run of the group algorithm in one placement: all members one after another, each in full.
+"""One run of the group algorithm in one placement, with a full cycle for each member.
 
-A member that finds a node, or a node where pods could make room for it, is assumed there and asks Permit; the
-others are passed over.  Nobody is moved again, and nobody is left out because too few are left.
+A member that fits a node, possibly by preemption, is assumed there and goes to Permit; others are skipped.
+There is no backtracking, and no early exit when too few members remain.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingDefaultAlgorithm).
 """
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Permit(Enum):
-    """What GangScheduling says once a member is assumed: enough stand, or not yet."""
+    """GangScheduling's verdict after a member is assumed: whether the quorum is reached."""
 
     SUCCESS = "Success"
     WAIT = "Wait"
@@ -46,7 +46,7 @@ class Tried:
     Attributes
     ----------
     cycle : Cycle
-        A member that needs room to be made is `nominated` in it.
+        Its outcome is `nominated` if the member needs preemption.
     permit : Permit or None
         None where the member fits nowhere.
     """
@@ -85,7 +85,7 @@ class Answer(ABC):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Attempt(Answer):
-    """What became of a group in a placement, member by member."""
+    """The outcome of a group in a placement, member by member."""
 
     tried: tuple[Tried, ...]
 
@@ -104,7 +104,7 @@ class Attempt(Answer):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Count(Answer):
-    """What would become of a group in a placement where members were only counted (`Alike`)."""
+    """The outcome of a group in a placement, computed by counting (`Alike`)."""
 
     members: tuple[int, ...]
 

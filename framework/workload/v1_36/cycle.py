@@ -1,7 +1,7 @@
-"""One cycle of a group: generate placements, try all of them, bind in the best, or make room.
+"""One cycle of a group: generate and try all placements, then bind in the best or preempt.
 
-Where members are alike, those that find a node are counted (`alike`), and only the placement whose members'
-outcomes matter is tried member by member.
+Equivalent members are counted (`alike`), and only the placement whose per-member outcomes matter is simulated
+in full.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingPlacementAlgorithm, podGroupCycle).
 """

@@ -1,4 +1,4 @@
-"""What a group evicts as one: a pod, or a whole group of disruptionMode `all`; and who comes back first.
+"""Victim units of group preemption (a pod, or a group of disruptionMode `all`), in reprieve order.
 
 Source: kube-scheduler 1.36.2 framework/preemption (types.go, podgrouppreemption.go, preemption.go); KEP-5710.
 """

@@ -1,4 +1,4 @@
-"""What became of a group in a cycle of 1.36: for the group, for each member, and as a trace writes it.
+"""The outcome of a 1.36 group cycle: for the group, for each member, and as a trace.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (submitPodGroupAlgorithmResult).
 """
@@ -37,7 +37,7 @@ class Result(Enum):
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class TriedCycle(GroupCycle):
-    """What happened to a group.
+    """The outcome of a group's cycle.
 
     Attributes
     ----------
@@ -48,7 +48,7 @@ class TriedCycle(GroupCycle):
         The one that counts for the members: where no placement is feasible the first one, None where there
         was none.
     room : Room or None
-        What came of looking for victims of the group as a whole; None where nobody looked.
+        The result of group preemption; None if it was not attempted.
     """
 
     variant: V1_36

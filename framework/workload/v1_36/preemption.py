@@ -1,8 +1,8 @@
-"""Workload-aware preemption: a group makes room for itself, the whole cluster being one domain.
+"""Workload-aware preemption: a group preempts, with the whole cluster as one domain.
 
-Without all units of lower priority, does the group algorithm find a place?  Then units are put back, those
-that break a budget first, each time the most important first, and the algorithm runs anew each time; who
-cannot stay is a victim.  What the trial assigned is forgotten: only who leaves is kept.
+If the group fits without all lower-priority units, they are reprieved one at a time, rerunning the group
+algorithm for each: first those that would violate a budget, then the others, each by descending importance.
+The rest are victims. The trial's assignment is discarded.
 
 Source: kube-scheduler 1.36.2 framework/preemption/podgrouppreemption.go, schedule_one_podgroup.go; KEP-5710.
 """
@@ -33,14 +33,14 @@ _NONE: Final = ()
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Room:
-    """What came of looking for victims.
+    """The result of group preemption.
 
     Attributes
     ----------
     code : Code
-        Success where room is made.
+        Success if preemption helps.
     message : str
-        Why there is no room; empty where there is.
+        Why it does not help; empty if it does.
     tries : int
         How often the group algorithm ran.
     victims : tuple of int

@@ -1,4 +1,4 @@
-"""The words of kube-scheduler 1.36.2 about a group.
+"""kube-scheduler 1.36.2's messages about pod groups.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go, framework/preemption/podgrouppreemption.go,
 framework/runtime/framework.go (RunPermitPlugins).

@@ -1,4 +1,4 @@
-"""The text of kube-scheduler 1.36.2: which plugins run, and who may look for victims."""
+"""The variant of kube-scheduler 1.36.2: its plugins and preemption eligibility."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Final

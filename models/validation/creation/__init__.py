@@ -1,11 +1,10 @@
-"""What the API server asks of an object that is new: how names are spelled, what goes together.
+"""Validation that applies only to new objects: name formats and field combinations.
 
-The rules of the neighbouring rooms hold for every object: the scheduler could not work without them. Those
-of this package hold for an object without a uid only. One with a uid has been stored by an API server,
-perhaps an older one, whose rules of that time it kept; the server itself lets such an object stay as it is.
+The parent package has the rules that scheduling depends on. These apply only to objects without a UID. An
+object with one was stored by an API server, possibly under older rules, and remains valid there.
 
-An object that kube-apiserver 1.36 accepts is never refused. What it refuses and is taken here all the same is
-listed in docs/reference/deviations.md.
+An object that kube-apiserver 1.36 accepts is never rejected. docs/reference/deviations.md lists objects that
+it rejects and kubestow accepts.
 """
 
 from collections.abc import Callable

@@ -1,6 +1,6 @@
 """New slices of devices, and rules that taint devices.
 
-Not demanded, though the API server does: that a slice with shared counters has no devices (the pools of
+Required by the API server but not here: that a slice with shared counters has no devices (the pools of
 kube-scheduler 1.34 have both in one slice); that a request policy is of a shared device, and that its range
 ends within the capacity.
 

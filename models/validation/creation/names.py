@@ -1,7 +1,7 @@
-"""How names, labels and other short texts are spelled.
+"""Formats of names, labels and other short strings.
 
-Each rule takes a text and returns what is wrong with it, or nothing. Answers are kept: an input has few
-distinct names of labels, images and nodes, and many objects.
+Each rule returns a string's error, if any. Results are cached, because many objects share few distinct label,
+image and node names.
 
 Sources: apimachinery pkg/util/validation, pkg/api/validate/content; RFC 1123.
 """

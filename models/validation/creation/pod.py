@@ -1,6 +1,6 @@
 """New pods, and the pods that a new controller would make.
 
-Not demanded, though the API server does: an image, a limit beside an extended resource, a RuntimeClass with
+Required by the API server but not here: an image, a limit beside an extended resource, a RuntimeClass with
 the overhead, a class with the priority and the preemption policy.
 
 Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and what it calls).

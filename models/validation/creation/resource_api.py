@@ -1,4 +1,4 @@
-"""New claims to devices and classes of devices.
+"""New ResourceClaims and DeviceClasses.
 
 Source: kubernetes pkg/apis/resource/validation.
 """

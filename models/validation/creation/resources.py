@@ -1,6 +1,6 @@
 """Requests and limits of new containers and pods.
 
-Not demanded, though the API server does: a limit beside the request of an extended resource.
+Required by the API server but not here: a limit beside the request of an extended resource.
 
 Source: kubernetes pkg/apis/core/validation (ValidateResourceRequirements, validateContainerResourceName).
 """

@@ -1,6 +1,6 @@
 """New priority classes, workloads and pod groups.
 
-Not demanded, though the API server does: one level of topology at most, the spelling of a field in the
+Required by the API server but not here: one level of topology at most, the spelling of a field in the
 object's own version, a class with the priority.
 
 Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-6012.

@@ -1,6 +1,6 @@
 """New services.
 
-Not demanded, though the API server does: ports.
+Required by the API server but not here: ports.
 
 Source: kubernetes pkg/apis/core/validation (ValidateService).
 """

@@ -1,6 +1,6 @@
 """Volume sources that pods and the volumes of the cluster have in common.
 
-Not demanded, though the API server does: what is inside a source that no plugin reads (paths, URIs).
+Required by the API server but not here: what is inside a source that no plugin reads (paths, URIs).
 
 Source: kubernetes pkg/apis/core/validation (validateVolumeSource, ValidatePersistentVolumeSpec).
 """

@@ -1,6 +1,6 @@
 """New volumes, claims and classes, and what CSI drivers report.
 
-Not demanded, though the API server does: a source of a volume, the identity of a node with a driver.
+Required by the API server but not here: a source of a volume, the identity of a node with a driver.
 
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
