@@ -26,7 +26,7 @@ def drain_report(answer: Drain) -> RenderableType:
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
         Text(f"  ours:    {_ours(answer)}", style="bold"),
-        Text(f"  in name order: {_by_name(answer.in_name_order, len(answer.nodes))}"),
+        Text(f"  by name: {_by_name(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
         *_obstacles(answer),
         *_stages(answer),

@@ -35,7 +35,7 @@ def fit_report(found: Fit) -> RenderableType:
 def _number(fitting: Fitting) -> str:
     parts = ["1 copy" if fitting.copies == 1 else f"{fitting.copies} copies"]
     if fitting.waiting_scheduled:
-        parts.append(f"beside {count(fitting.waiting_scheduled, 'waiting pod')}")
+        parts.append(f"with {count(fitting.waiting_scheduled, 'pending pod')}")
     if fitting.evictions:
         parts.append(f"with {count(len(fitting.evictions), 'eviction')}")
     return " ".join(parts)

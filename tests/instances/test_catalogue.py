@@ -22,12 +22,13 @@ def test_every_file_has_an_entry_and_every_entry_a_file():
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_file_holds_nodes_and_pods_and_names_its_title(name):
-    entry, objects = catalogue.describe(name), documents(name)
+def test_the_file_holds_nodes_and_pods_and_starts_with_its_name(name):
+    objects = documents(name)
     kinds = [o["kind"] for o in objects]
     assert 1 <= kinds.count("Node") < 12
     assert 1 <= kinds.count("Pod") < 40
-    assert catalogue.path(name).read_text().startswith(f"# {name}: {entry.title}.\n")
+    # Regression suites hash the file's bytes, so its header does not follow changes of the title.
+    assert catalogue.path(name).read_text().startswith(f"# {name}: ")
 
 
 @pytest.mark.parametrize("name", NAMES)
