@@ -2,18 +2,17 @@
 
 Anti-affinity on key k, domain d:
 
-    newcomers that repel each other in both orders of binding do not share d: at most one of a clique
-    a newcomer that a running pod repels, or that repels it, shares d only if that pod leaves
+    new pods that conflict in both binding orders do not share d: at most one of a clique
+    a new pod that conflicts with a running pod shares d only if that pod is evicted
 
 Affinity terms T of a class c, each term t with its own key:
 
     lands(c, d of t) -> a running match in d, or a new match of another class in d, or the starter in d
 
 A match satisfies every term of T. The starter uses upstream's first-pod rule: one pod of the classes that
-carry T and match it themselves may start where nothing matches T yet, so every running match must have left.
-Running pods that leave still count as support (they may leave later), which is the looser side. Classes that
-carry T and match T cannot be their own first support: apart from the starter they only go where a match
-already is.
+carry and match T may start if nothing matches T, so every running match must be evicted. As a relaxation,
+victims still count as support, because they may leave later. Classes that carry and match T cannot support
+themselves initially: except for the starter, they need an existing match.
 
 Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go (upstream resolves the namespaces of a term
 differently for incoming and for existing pods; a pair is excluded only where both orders fail).

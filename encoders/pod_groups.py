@@ -9,26 +9,25 @@ For each constrained key k of a group, with one literal per domain d, at most on
     a member is newly placed in d  ->  in[g,k,d]
     in[g,k,d]  ->  every running member outside d leaves
 
-A gang without running members that has one class of m = minCount pending ones comes with all or with none.
-For such gangs g that ask for the same, a being their request and most what can be free at most:
+A gang with no running members and one class of m = minCount pending pods is all or nothing. For such gangs g
+with equal request a, where most(n) is the maximum free capacity of node n:
 
     Σ placed members of g <= m·starts[g]
     Σ starts[g] <= Σ_d floor(Σ_{n in d} floor(most(n)/a) / m)     over the domains of their key, or all nodes
 
-and where all pods of a level are theirs, for every resource r and the classes c of other levels:
+and if they are all the pods of a level, for every resource r and the classes c of other levels:
 
     Σ placed members = m·gangs                                    the level's value is a multiple of m
     m·Σ starts[g] + Σ floor(request_r(c)/a_r)·placed[c] <= Σ_n floor(most_r(n)/a_r)
 
-Every plan holds to these: what a node has left beside whole pods, or a domain beside whole gangs, is of use
-to no gang. The rows of room alone fill it with parts of gangs, and only branching shows that these never
-start.
+These cuts are valid because no gang can use a node's remainder after whole pods, or a domain's after whole
+gangs. With capacity rows alone, the relaxation fills it with fractional gangs that only branching excludes.
 
-Nodes without the key are out. A group that waits (object missing, too few members, members at odds) places no
-member.
+Nodes without the key are excluded. A blocked group (missing object, too few or inconsistent members) places
+no member.
 
-A group with disruptionMode `all`, a CompositePodGroup with all below it, has one literal whole[g] for all its
-classes v of running members, on whatever nodes they are:
+A group or subtree with disruptionMode `all` has one literal whole[g] for all its victim classes v, on any
+node:
 
     evicted[v] = size(v)·whole[g]
     whole[g]  ->  not starts[h]         for h = g, or every PodGroup h below it
