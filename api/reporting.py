@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
 
 
-def read_result(path: str) -> Document:
+def read_result(path: str) -> Document | Planned:
     """Read the JSON or YAML output of a command."""
     return read_document(*load_document(path, WANTED, "one document"))
 
@@ -46,7 +46,7 @@ class Report:
 
     def __init__(
         self,
-        result: Document,
+        result: Document | Planned,
         snapshot: Snapshot | None,
         log: str | None,
         whys: Sequence[str],

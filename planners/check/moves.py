@@ -69,6 +69,8 @@ def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation
     staying = (each.pod for each in answer.staying) if isinstance(answer, Drain) else ()
     if moved and moved <= gone and not _not_emptied(snapshot, emptied_nodes(answer), (), staying):
         return f"{first} and no pod is left to move: the plan appears to be applied already"
+    if missing := set(emptied_nodes(answer)) - {node.name for node in snapshot.nodes}:
+        first = f"node {min(missing)} does not exist"
     return f"{first}; compute the answer again"
 
 

@@ -86,7 +86,7 @@ def test_a_gang_is_a_copy(files):
 def test_the_document_has_every_field(files):
     document = json.loads(files("@gang", "-o", "json", "--evict", "--max-violations", "0").stdout)
     assert list(document) == [
-        "formatVersion",
+        "formatVersion", "notes",
         "instance", "template", "podsPerCopy", "waiting", "evict", "tried", "enough", "rejected", "optimal",
         "greedy", "limits", "assumptions", "stats",
     ]  # fmt: skip

@@ -30,7 +30,7 @@ def run(command, file, phase, number):
 
     ProgressReport.watch = watch
     try:
-        main([command, file, "-o", "json", "--workers", "1", "--time-limit", "20"])
+        main([command, file, "--kube-version=1.36", "-o", "json", "--workers", "1", "--time-limit", "20"])
     except SystemExit as end:
         sys.stdout.flush()
         return end.code

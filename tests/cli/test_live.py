@@ -67,7 +67,7 @@ def test_a_snapshot_is_a_file_that_commands_read(config, tmp_path):
     assert result.stdout == ""
     items = json.loads(gzip.decompress(file.read_bytes()))["items"]
     assert f"{len(items)} objects written" in result.stderr
-    answers = [json.loads(run("trace", str(name), "-o", "json").stdout) for name in (file, NAME)]
+    answers = [json.loads(run("trace", str(name), "-o", "json").stdout) for name in (file, NAME_FILE)]
     assert answers[0] == answers[1]
     assert not proxies(config)
 
@@ -103,7 +103,7 @@ def test_the_umask_decides_who_reads_a_snapshot(config, tmp_path):
 @needs_kubectl
 def test_a_live_cluster_is_an_instance(config):
     live = json.loads(run("trace", "--live", "--kubeconfig", config, "-o", "json").stdout)
-    assert live == json.loads(run("trace", NAME, "-o", "json").stdout)
+    assert live == json.loads(run("trace", str(NAME_FILE), "-o", "json").stdout)
     explained = run("explain", "--live", "--kubeconfig", config, "--context", "fake", "shop/web-5")
     assert "shop/web-5" in explained.stdout
     assert not proxies(config)

@@ -79,7 +79,7 @@ def end(self, progress):
 
 ProgressReport.__call__ = end
 signal.signal(signal.SIGINT, {interrupts})
-main(["solve", sys.argv[1], "-o", "json", "--workers", "2", "--time-limit", "120"])
+main(["solve", sys.argv[1], "-o", "json", "--workers", "2", "--time-limit", "120", "--kube-version=1.36"])
 """
 
 
