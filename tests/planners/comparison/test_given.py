@@ -130,5 +130,5 @@ def test_a_regression_is_seen_when_the_priority_changes(cpu, worse):
 
 def test_the_documented_score_plugin():
     page, names = (Path(ks.__file__).parent / "docs/schedulers.md").read_text(), {}
-    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
+    exec("".join(re.findall(r"```python\n(.*?)```", page, re.S)), names)
     assert len(ks.greedy(names["cluster"]).placed) == 2  # unregistered after the block
