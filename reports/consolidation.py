@@ -45,8 +45,15 @@ def _how(plan: ConsolidationPlan) -> str:
 
 
 def _bought(plan: ConsolidationPlan) -> list[RenderableType]:
+    original = {move.replacement: move.pod for move in plan.moves}
     rows = [
-        (name, item.group, item.zone or "-", money(item.price), ", ".join(pods) or "-")
+        (
+            name,
+            item.group,
+            item.zone or "-",
+            money(item.price),
+            ", ".join(original.get(pod, pod) for pod in pods) or "-",
+        )
         for item in plan.bought
         for name, pods in item.nodes.items()
     ]

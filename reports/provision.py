@@ -27,10 +27,10 @@ def provision_report(found: Provision) -> RenderableType:
 
 def _headline(found: Provision) -> str:
     purchase = found.purchase
-    bought = count(purchase.nodes, "node") if purchase.nodes else "nothing"
+    bought = f"{count(purchase.nodes, 'node')} for {money(purchase.price)}"
     limit = "" if found.max_price is None else f" of at most {money(found.max_price)}"
     placed = f"{count(purchase.scheduled, 'waiting pod')} placed, {len(found.waiting)} left"
-    return f"{bought} for {money(purchase.price)}{limit}: {placed}, {proof_of(found.tiers)}"
+    return f"{bought + limit if purchase.nodes else 'no nodes to buy'}: {placed}, {proof_of(found.tiers)}"
 
 
 def proof_of(tiers: tuple[PurchaseTier, ...]) -> str:

@@ -11,6 +11,7 @@ from ...encoders.topology_spread import spread_groups
 from ...framework.index.ports import conflict
 from ...framework.rules.affinity_groups import term_groups, term_matcher
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
+from ..plans.topology import HOSTNAME
 from .items import Rules, Spread
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ def rules_by_pod(problem: Problem, fallback_weight: int) -> dict[int, Rules]:
     pending = [c.pod for c in problem.classes]
     pods = np.array([*pending, *(v.pod for v in problem.victims)], dtype=np.int64)
     fixed = np.array(problem.fixed_pods, dtype=np.int64)
-    for ids, one, other in _conflicts(problem):
+    for _, ids, one, other in conflicts(problem):
         if not (one | other)[cluster.unit_of[pending]].any():
             continue
         domain = ids.tolist()
@@ -59,12 +60,13 @@ def rules_by_pod(problem: Problem, fallback_weight: int) -> dict[int, Rules]:
     return dict(found)
 
 
-def _conflicts(problem: Problem) -> Iterator[tuple[NDArray[np.int32], Bools, Bools]]:
-    """Yield the domain of each node with two sets of count classes that must not share a domain."""
+def conflicts(problem: Problem) -> Iterator[tuple[str, NDArray[np.int32], Bools, Bools]]:
+    """Yield a topology key, each node's domain, and two sets of count classes that must not share one."""
     cluster = problem.cluster
     for group in term_groups(cluster, "required_anti_affinity"):
         if (matcher := term_matcher(cluster, group.term)) is not None:
             yield (
+                group.term.topology_key,
                 cluster.domains(group.term.topology_key).ids,
                 group.carriers.weights > 0,
                 matcher.weights > 0,
@@ -73,4 +75,4 @@ def _conflicts(problem: Problem) -> Iterator[tuple[NDArray[np.int32], Bools, Boo
     for ports in dict.fromkeys(cluster.pods[c.pod].ports for c in problem.classes):
         if ports:
             same, clashing = [ports == other for other in used], [conflict(ports, other) for other in used]
-            yield np.arange(cluster.n_nodes, dtype=np.int32), np.array(same), np.array(clashing)
+            yield HOSTNAME, np.arange(cluster.n_nodes, dtype=np.int32), np.array(same), np.array(clashing)

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 Edit = dict[int, int]
 """New nodes of pods that move together."""
 
-_SOFT_PLUGINS: Final = (
+SOFT_PLUGINS: Final = (
     names.TAINT_TOLERATION,
     names.NODE_AFFINITY,
     names.POD_TOPOLOGY_SPREAD,
@@ -206,7 +206,7 @@ class _Relocation:
         state.place(pod, here, devices)
         total = np.zeros(len(nodes), dtype=np.int64)
         for name, scores in () if isinstance(by_plugin, Status) else by_plugin.items():
-            if among is None or name in _SOFT_PLUGINS:
+            if among is None or name in SOFT_PLUGINS:
                 total += scores
         return nodes, total
 

@@ -52,7 +52,6 @@ ACQUAINTED = {
         "encoders.moves",
     ): "the same pods and places, summed over the nodes",
     ("planners.disruption.rebalance.exhaustive_order", "encoders.moves"): "whose successors are of a class",
-    ("planners.disruption.rebalance.packing", "encoders.moves"): "the same pods, in patterns of one node",
     (
         "planners.disruption.rebalance.sums",
         "encoders.moves",
@@ -68,11 +67,11 @@ ACQUAINTED = {
     ("solver.packing.quotas", "encoders.topology_spread"): "the domains that constraints spread over",
     ("solver.columns.quotas", "encoders.topology_spread"): "the rows of some constraints, cell by cell",
     (
-        "planners.capacity.provision.cells",
+        "planners.capacity.provision.sample",
         "encoders.topology_spread",
     ): "the domains that constraints spread over",
     (
-        "planners.capacity.provision.blueprint",
+        "planners.capacity.provision.tally",
         "encoders.topology_spread",
     ): "what a constraint counts in each domain",
     ("solver.model.device_solution", "encoders.devices.choice"): "devices of a solution are read back",

@@ -27,6 +27,7 @@ from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.disruption.rebalance.starts import emptied
+from kubestow.solver.failures import STRICT, collected
 from kubestow.solver.options import SolveOptions
 
 NODES = [node("a", "x"), node("b", "x"), node("c", "y"), node("d", "y")]
@@ -172,10 +173,13 @@ def problem_of(*objects):
     return build_problem(found.cluster, mobility=found.mobility)
 
 
-def test_a_candidate_that_fails_the_replay_is_not_kept():
+def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch):
+    monkeypatch.delenv(STRICT)
     problem = problem_of(*replicas("ab", cpu="3"))
     state = MoveSearch(problem, SolveOptions()).state
-    assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).guarded
+    with collected() as notes:
+        assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).guarded
+    assert "internal error: RuntimeError: a candidate plan failed its replay" in notes[0]
     assert not state.incumbent.best.moves
 
 

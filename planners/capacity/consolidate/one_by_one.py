@@ -9,91 +9,61 @@ Source: kubernetes-sigs/karpenter pkg/controllers/disruption/singlenodeconsolida
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-import numpy as np
+from functools import lru_cache
+from typing import TYPE_CHECKING, Final
 
 from ....framework.runs.packing import first
-from ....solver.deadline import NEVER, Deadline
-from ....solver.plans.apply import apply_moves
-from ...disruption.rebalance.starts import candidates, emptied
+from ...disruption.rebalance.decoding import outcome_of
+from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import free_nodes
-from ..provision.estimate import Estimator
-from ..provision.sample import sample
 from .round import BoughtRound
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....framework.state.moves import Move
+    from ....framework.state.state import State
+    from ....framework.vocabulary.arrays import Bools
     from ....models.progress import ProgressListener
-    from ..provision.trial import Counts
-    from .round import Ask, Named
+    from ....solver.deadline import Deadline
+    from .round import Ask
+
+_KEPT_ROUNDS: Final = 8
 
 
-class OneByOne:
-    """The heuristic.
+def one_by_one(
+    ask: Ask, at: BoughtRound, watch: ProgressListener, until: Deadline
+) -> tuple[BoughtRound, list[Move]]:
+    """Go over the nodes once; return the purchase and its moves. Replacements stop at the deadline."""
+    catalogue, moves = ask.market.catalogue, list(at.greedy)
+    state = outcome_of(at.problem, moves)[1]
+    in_use = ~free_nodes(at.round.cluster, at.round.mobility, state)
+    first_cluster, targets = at.round.cluster, {node for _, _, node in at.named(moves)}
+    round_after = lru_cache(maxsize=_KEPT_ROUNDS)(lambda counts: BoughtRound(ask, counts, watch))
 
-    Attributes
-    ----------
-    at : BoughtRound
-        The purchase so far.
-    moves : list
-        What is done so far, by names.
-    """
-
-    def __init__(self, ask: Ask, least: Counts, watch: ProgressListener, until: Deadline) -> None:
-        self._ask, self._watch, self._until = ask, watch, until
-        self.at = BoughtRound(ask, self._ordered(least), watch)
-        self.moves: list[Named] = self.at.named(self.at.greedy())
-
-    def run(self) -> None:
-        """Go over the nodes once."""
-        names = self.at.round.cluster.node_names
-        for name in [names[node] for node, _ in candidates(self.at.problem)]:
-            if self._until.expired:
+    def options(name: str) -> Iterator[tuple[BoughtRound, list[Move], State, Bools]]:
+        yield at, moves, state, in_use.copy()
+        for k, offer in sorted(enumerate(catalogue.offers), key=lambda item: item[1].price):
+            more = (*at.counts[:k], at.counts[k] + 1, *at.counts[k + 1 :])
+            if offer.price >= ask.price_of(name) or until.expired:
                 return
-            if name not in {target for _, _, target in self.moves}:
-                self._consider(name)
+            if catalogue.allows(more):
+                other = round_after(more)
+                done = other.numbered(at.named(moves))
+                end = outcome_of(other.problem, done)[1]
+                yield other, done, end, ~free_nodes(other.round.cluster, other.round.mobility, end)
 
-    def _ordered(self, least: Counts) -> Counts:
-        """Return what an autoscaler orders for the pods that wait."""
-        market = self._ask.market
-        if not market.waiting or not market.catalogue.offers:
-            return least
-        estimator = Estimator(market, sample(market), least, None)
-        ordered = estimator.order("price", NEVER if estimator.small else self._until)
-        return least if ordered is None else ordered
-
-    def _consider(self, name: str) -> None:
-        """Delete a node, or replace it by the cheapest node that serves."""
-        if self._without(self.at, name):
-            return
-        market, counts = self._ask.market, self.at.counts
-        price = self._ask.price_of(name)
-        for k in sorted(range(len(counts)), key=lambda k: (market.catalogue.offers[k].price, k)):
-            more = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
-            if market.catalogue.offers[k].price >= price or self._until.expired:
-                return
-            if market.catalogue.allows(more) and self._without(
-                BoughtRound(self._ask, more, self._watch), name
-            ):
-                return
-
-    def _without(self, at: BoughtRound, name: str) -> bool:
-        """Empty a node after a purchase, if that can be done."""
-        problem, cluster = at.problem, at.round.cluster
-        done = at.numbered(self.moves)
-        state = problem.state.copy()
-        apply_moves(cluster, state, done)
-        node = cluster.node_index[name]
-        pods = dict(candidates(problem)).get(node)
-        if pods is None:
-            return False
-        within = ~free_nodes(cluster, at.round.mobility, state)
-        if at.round.mobility.at_floor(node, within):
-            return False
-        within[node] = False
-        steps = emptied(problem, state, pods, np.asarray(within), first)
-        if steps is None:
-            return False
-        self.at = at
-        self.moves += at.named(steps)
-        return True
+    for number, pods in candidates(at.problem):
+        name = first_cluster.node_names[number]
+        for other, done, before, within in () if name in targets else options(name):
+            cluster = other.round.cluster
+            if other.round.mobility.at_floor(cluster.node_index[name], within):
+                continue
+            within[cluster.node_index[name]] = False
+            leaving = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
+            after, steps = try_moving(other.problem, before, leaving, within, first)
+            if steps is not None:
+                at, moves, state, in_use = other, done + steps, after, within
+                targets.update(node for _, _, node in at.named(steps))
+                break
+    return at, moves

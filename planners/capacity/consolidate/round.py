@@ -12,19 +12,16 @@ from ....encoders.build import build_problem
 from ....framework.dra.index import claim_keys
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....solver.plans.greedy_baseline import greedy_outcome
-from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.round import MoveRound, MoveWishes, move_round
-from ...disruption.rebalance.value import value_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping
 
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....models.moves import MoveOptions
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from ....solver.plans.outcome import Outcome
     from ..provision.trial import Bought, Counts, Market
 
     Named = tuple[type[Move], str, str]
@@ -124,23 +121,11 @@ class BoughtRound:
         """What the encoders and simple rules read."""
         return build_problem(self.round.cluster, self._watch, self.round.mobility)
 
-    def new_nodes(self, offer: int) -> list[int]:
-        """Return the nodes that are bought of an offer, by number."""
-        return [self.round.cluster.node_index[name] for name in self.bought.nodes[offer]]
-
+    @cached_property
     def greedy(self) -> tuple[Move, ...]:
-        """Return how kube-scheduler places what waits."""
+        """The bindings that kube-scheduler makes for the pending pods."""
         found, _ = greedy_outcome(self.round.plain, watch=self._watch)
         return tuple(found.moves) if found.admissible else ()
-
-    def outcome(self, moves: Sequence[Move]) -> Outcome:
-        """Return the plan of some moves."""
-        return outcome_of(self.problem, moves)[0]
-
-    def costs(self, moves: Sequence[Move]) -> tuple[int, ...]:
-        """Return what some moves are worth, tier by tier; less is better."""
-        outcome, end = outcome_of(self.problem, moves)
-        return value_of(self.problem.cluster, self.round.mobility, outcome, end).costs
 
     def named(self, moves: Iterable[Move]) -> list[Named]:
         """Return moves by names: numbers change from one purchase to the next."""

@@ -6,23 +6,29 @@ every step passes. So the best so far is never behind doing nothing, nor behind 
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from ....framework.runs.packing import tightest
+from ....encoders.build import build_problem
 from ....models import tiers
 from ....models.errors import is_interrupt
-from ....solver.deadline import Deadline
+from ....solver.backends.cpsat import cp_solver
+from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.objective import TierValue
+from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.search import MoveSearch
-from ...disruption.rebalance.starts import one_at_a_time
+from ...disruption.rebalance.sums import MoveSums
+from ...disruption.rebalance.value import value_of
+from ..provision.estimate import Estimator
 from ..provision.master import NODES
+from ..provision.order import Limits
 from ..provision.proposals import combined, exhaust
+from ..provision.sample import sample
 from ..provision.search import least_of
 from .master import Master
-from .one_by_one import OneByOne
+from .one_by_one import one_by_one
 from .round import BoughtRound
-from .sums import least_price
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -38,11 +44,12 @@ if TYPE_CHECKING:
 _LARGEST_MASTER: Final = 20_000
 _MOST_NEW: Final = 200
 
-# Shares of the time that is left: for the heuristic, for one purchase and its simple rules, for sums.
-_SHARE_OF_HEURISTIC: Final = 0.2
+# Shares of the remaining time: for the heuristic, for one of several purchases, and for the relaxation.
+_SHARE_OF_HEURISTIC: Final = 0.1
 _SHARE_OF_TRIAL: Final = 0.4
-_SHARE_OF_RULES: Final = 0.2
-_SHARE_OF_SUMS: Final = 0.2
+_SHARE_OF_SUMS: Final = 0.05
+# The least time for a purchase, as a multiple of the time that building its round takes.
+_SETUPS_PER_TRIAL: Final = 3
 
 
 @dataclass
@@ -103,17 +110,31 @@ class Search:
 
     def run(self) -> Found:
         """Search until the best is proven, or time is up."""
-        least = least_of(self._ask.market, None)
+        market = self._ask.market
         self._begin("one node at a time")
-        rule = OneByOne(self._ask, least, self._watch, self._until.fraction(_SHARE_OF_HEURISTIC))
-        rule.run()
-        moves = rule.at.numbered(rule.moves)
-        heuristic = self._plain(rule.at, moves)
+        ordered = least = least_of(market, None)
+        if market.waiting and market.catalogue.offers:
+            ordered = Estimator(market, sample(market), least, None).order("price")
+        start = monotonic()
         nothing = self._plain(BoughtRound(self._ask, least, self._watch), ())
+        setup = monotonic() - start
+        self._until = self._until.reserving(min(2 * setup, self._until.remaining / 4))  # for the answer
+        at = nothing.at if ordered == least else BoughtRound(self._ask, ordered, self._watch)
+        at, moves = one_by_one(self._ask, at, self._watch, self._until.fraction(_SHARE_OF_HEURISTIC))
+        heuristic = self._plain(at, moves)
         found = Found(min(nothing, heuristic, key=lambda tried: tried.costs), heuristic)
+        built = {least: nothing.at, at.counts: at}
         try:
-            self._offer(found, nothing.at)
-            self._offer(found, rule.at, moves)
+            proposed = self._relax(found, least)
+            purchases = list(dict.fromkeys([ordered, *proposed, *built]))
+            for counts in purchases:
+                left = self._until.remaining - (0 if counts in built else setup)
+                if found.interrupted or left < setup:
+                    continue
+                last = counts == purchases[-1] and not self._modelled(found)
+                share = 1.0 if last else min(max(_SHARE_OF_TRIAL, _SETUPS_PER_TRIAL * setup / left), 1.0)
+                round_ = built.get(counts) or BoughtRound(self._ask, counts, self._watch)
+                self._offer(found, round_, moves if round_ is at else (), share)
             self._exactly(found)
         except BaseException as error:
             if not is_interrupt(error):
@@ -123,24 +144,20 @@ class Search:
 
     def _plain(self, at: BoughtRound, moves: Sequence[Move]) -> Tried:
         """Return a plan as it is."""
-        search = self._search_of(at, 0.0)
-        outcome = at.outcome(moves)
-        return Tried(at, outcome, search.state.offer(outcome), {}, proven=False, interrupted=False)
+        outcome, end = outcome_of(at.problem, moves)
+        value = value_of(at.round.cluster, at.round.mobility, outcome, end)
+        return Tried(at, outcome, value, {}, proven=False, interrupted=False)
 
-    def _search_of(self, at: BoughtRound, seconds: float) -> MoveSearch:
-        options = replace(self._ask.market.options, time_limit=max(seconds, 1e-6), prefer="none")
-        return MoveSearch(at.problem, options, None, self._watch)
-
-    def _offer(self, found: Found, at: BoughtRound, known: Sequence[Move] = ()) -> Tried:
+    def _offer(
+        self, found: Found, at: BoughtRound, known: Sequence[Move] = (), share: float = _SHARE_OF_TRIAL
+    ) -> Tried:
         """Search the best moves after a purchase, from a plan that is known; each purchase once."""
         if at.counts not in self._tried:
             self._begin(f"moves with {sum(at.counts)} new nodes")
-            seconds = max(_SHARE_OF_TRIAL * self._until.remaining, 0.0)
-            search = self._search_of(at, seconds)
-            until = Deadline.after(_SHARE_OF_RULES * seconds)
-            greedy = at.greedy()
-            starts = [known, greedy, one_at_a_time(at.problem, tightest, until, greedy)]
-            search.run(at.outcome(moves) for moves in starts)
+            problem, seconds = at.problem, max(share * self._until.remaining, 1e-6)
+            options = replace(self._ask.market.options, time_limit=seconds, prefer="none")
+            search = MoveSearch(problem, options, None, self._watch)
+            search.run([outcome_of(problem, known or at.greedy)[0]])
             incumbent = search.state.incumbent
             value = incumbent.valuation
             bounds = {t.name: incumbent.bound(t.name) for t in value.tiers}
@@ -179,13 +196,10 @@ class Search:
 
     def _exactly(self, found: Found) -> None:
         """Search the model of purchase and moves until its optimum is no better than the best."""
-        most = self._most(found)
-        self._floor = self._by_sums(found, most)
         found.bounds = self._sharpened(found, {})
-        classes = len(found.best.at.problem.classes)
-        nodes = sum(most) + found.best.at.round.cluster.n_nodes
-        if sum(most) > _MOST_NEW or classes * nodes > _LARGEST_MASTER or found.interrupted:
+        if found.interrupted or not self._modelled(found):
             return
+        most = self._most(found)
         master = Master(self._ask, most, self._watch)
         for known, tried in self._tried.items():
             if tried.proven and all(n <= k for n, k in zip(known, most, strict=True)):
@@ -201,12 +215,41 @@ class Search:
             self._until,
         )
 
-    def _by_sums(self, found: Found, most: Counts) -> int | None:
-        """Return a bound of the price where all pods that wait are placed."""
-        if not self._full(found) or self._until.expired:
-            return None
+    def _modelled(self, found: Found) -> bool:
+        """Whether the purchase and the moves are small enough for one model."""
+        new, problem = sum(self._most(found)), found.best.at.problem
+        return new <= _MOST_NEW and len(problem.classes) * (new + problem.cluster.n_nodes) <= _LARGEST_MASTER
+
+    def _relax(self, found: Found, least: Counts) -> list[Counts]:
+        """Bound the price of placing all pods; return the relaxation's purchase, rounded down and up."""
+        if self._until.expired:
+            return []
         self._begin("aggregate relaxation bound")
-        return least_price(self._ask, most, _SHARE_OF_SUMS * self._until.remaining, self._watch)
+        market = self._ask.market
+        bought = market.stripped(tuple(max(n, 1) for n in least))
+        round_ = self._ask.round_on(bought.snapshot, bought, self._watch, paid=False)
+        cluster, problem = round_.cluster, build_problem(round_.cluster, self._watch, round_.mobility)
+        market.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
+        most, nodes = (
+            self._most(found),
+            [[cluster.node_index[name] for name in each] for each in bought.nodes],
+        )
+        sums = MoveSums(
+            problem, {each[0]: n - len(each) + 1 for each, n in zip(nodes, most, strict=True)}, pending=True
+        )
+        self._floor = sums.bound(tiers.PRICE, (), cp_solver(max(_SHARE_OF_SUMS * self._until.remaining, 1.0)))
+        if not (unused := sums.relaxed(self._until.fraction(_SHARE_OF_SUMS))):
+            return []
+        equivalent: dict[tuple[str, int], list[int]] = {}  # the zones of a group get equal shares
+        for k, offer in enumerate(market.catalogue.offers):
+            equivalent.setdefault((offer.group, offer.price), []).append(k)
+        limits, purchases = Limits(market.catalogue, None), [least, least]
+        for offers in equivalent.values():
+            wanted = sum(most[k] - least[k] - sum(unused[n] for n in nodes[k]) for k in offers)
+            for j, rounded in enumerate((math.floor(wanted), math.ceil(wanted))):
+                for _ in range(rounded):
+                    purchases[j] = limits.one_more(offers, purchases[j])
+        return purchases
 
     def _full(self, found: Found) -> bool:
         """Whether all pods that wait are placed."""
@@ -216,7 +259,7 @@ class Search:
     def _sharpened(self, found: Found, bounds: dict[str, int]) -> dict[str, int]:
         """Return bounds of all plans from those of a model, and by sums."""
         known = combined(found.best.tiers, bounds)
-        if self._floor is None:
+        if self._floor is None or not self._full(found):
             return known
         market = self._ask.market
         placed = {tiers.scheduled(level): n for level, n in zip(market.levels, market.most, strict=True)}

@@ -21,12 +21,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ....models.inputs.purchases import Catalogue
-    from ....models.plan import Plan
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .search import Found
-    from .trial import Change, Counts, Trial
+    from .trial import Change, Trial
 
 
 def provision(
@@ -77,22 +76,17 @@ def provision(
     found = search(market, max_price, Deadline(start + options.time_limit), begin)
     best = found.best
     heuristics = tuple(
-        Heuristic(expander=name, purchase=_purchase(market, trial, trial.greedy, trial.placed_by_greedy))
+        Heuristic(expander=name, purchase=_purchase(market, trial))
         for name, trial in found.heuristics.items()
-        if trial.greedy is not None and trial.placed_by_greedy is not None
     )
     told = tuple(_tiers(market, found))
-    as_good = [
-        trial.price
-        for trial in found.heuristics.values()
-        if trial.placed_by_greedy is not None and trial.placed_by_greedy >= best.placed
-    ]
+    as_good = [trial.price for trial in found.heuristics.values() if trial.placed >= best.placed]
     placed = best.plan.placed()
     return Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / MILLION,
         status="OPTIMAL" if all(tier.proven for tier in told) else "FEASIBLE",
-        purchase=_purchase(market, best, best.plan, best.placed),
+        purchase=_purchase(market, best),
         tiers=told,
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / MILLION if as_good else None,
@@ -107,9 +101,9 @@ def provision(
     )
 
 
-def _purchase(market: Market, trial: Trial, plan: Plan, placed: Counts) -> Purchase:
+def _purchase(market: Market, trial: Trial) -> Purchase:
     on: dict[str, list[str]] = {}
-    for pod, node in plan.placed().items():
+    for pod, node in trial.plan.placed().items():
         if pod in market.waiting:
             on.setdefault(node, []).append(pod)
     offers = market.catalogue.offers
@@ -129,7 +123,7 @@ def _purchase(market: Market, trial: Trial, plan: Plan, placed: Counts) -> Purch
         ),
         price=trial.price / MILLION,
         nodes=sum(trial.counts),
-        scheduled=sum(placed),
+        scheduled=sum(trial.placed),
     )
 
 

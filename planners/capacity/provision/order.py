@@ -57,20 +57,15 @@ class Limits:
 
     def one_more(self, offers: Iterable[int], counts: Counts) -> Counts:
         """Add a node of the offer that has fewest, if the limits allow any of them."""
-        possible = [k for k in offers if self.allowed(k, counts, counts[k] + 1) > counts[k]]
-        chosen = min(possible, key=counts.__getitem__, default=None)
-        return tuple(n + (k == chosen) for k, n in enumerate(counts))
+        for k in sorted(offers, key=counts.__getitem__):
+            if self.permit(more := (*counts[:k], counts[k] + 1, *counts[k + 1 :])):
+                return more
+        return counts
 
-    def allowed(self, offer: int, counts: Counts, wanted: int) -> int:
-        """Return the most nodes of an offer, up to those wanted, that limits and money allow."""
-        if not self.bind:
-            return wanted
-        for n in range(wanted, counts[offer], -1):
-            now = (*counts[:offer], n, *counts[offer + 1 :])
-            affordable = self.budget is None or self.catalogue.price(now) <= self.budget
-            if affordable and self.catalogue.allows(now):
-                return n
-        return counts[offer]
+    def permit(self, counts: Counts) -> bool:
+        """Whether a purchase respects stock, limits and the budget."""
+        affordable = self.budget is None or self.catalogue.price(counts) <= self.budget
+        return not self.bind or (affordable and self.catalogue.allows(counts))
 
     @cached_property
     def bind(self) -> bool:

@@ -1,162 +1,93 @@
-"""The pods of a blueprint put on its nodes, cell by cell, as a purchase with a plan to start its round from.
-
-Each cell is packed by itself: room, slots and the most of each class only, first by filling one node after
-another with the pods that fit its shape best, else by `tight_packing` and `swaps`. For pods that find
-no room then the cheapest nodes more are bought that take them. What comes of it is put in an order with every
-filter, and is only a plan to begin with.
-"""
+"""Find a purchase by local search on a cluster with spare nodes, and a plan to start its round from."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from itertools import islice
+from collections import Counter
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....encoders.build import build_problem
-from ....framework.build import build_cluster
+from ....framework.moves.placement import place_replacements
+from ....framework.moves.rules import MoveRules
+from ....framework.runs.packing import choose_node, tightest
 from ....solver.deadline import Deadline
-from ....solver.ordering.assignment import Assignment
-from ....solver.ordering.decoding import complete, salvage
-from ....solver.ordering.sequencer import Sequencer
-from .bins import Bins, filled
-from .resize import Resizing
-from .swaps import Swaps
-from .tight_packing import crammed, eased, searched
+from ....solver.local.items import OUT
+from ...packing.placement import Placement
+from ...packing.selection import NodeSelection
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Mapping
 
-    from ....framework.vocabulary.arrays import Ints
-    from ....solver.plans.outcome import Outcome
-    from .blueprint import Draft
-    from .cells import Division
+    from ....encoders.problem import Problem
+    from ....framework.vocabulary.arrays import Bools
+    from .order import Limits
     from .trial import Counts, Market
 
 
-@dataclass(frozen=True)
-class Packed:
-    """A purchase, and its cluster's plan to begin with."""
-
-    counts: Counts
-    outcome: Outcome
-
-
-class Packer:
-    """Packs drafts of one division.
+def pack(
+    market: Market,
+    limits: Limits,
+    start: Counts,
+    supply: Counts,
+    fixed: Mapping[str, str] | None,
+    seconds: float,
+    floor: int = 0,
+) -> tuple[Counts, dict[str, str]]:
+    """Return a purchase and the node of each pod that it holds.
 
     Parameters
     ----------
-    most : tuple of int
-        How many nodes of each offer are of use.
-    budget : int or None
-        The most that may be spent, in millionths.
+    start, supply : tuple of int
+        Nodes of each offer that are open at first, and that may be opened.
+    fixed : mapping or None
+        Placements on the `start` nodes to keep. The other pods then go to additional nodes only.
+    floor : int
+        The price at which the search stops.
     """
+    bought = market.stripped(supply)
+    problem = build_problem(cluster := market.cluster_of(bought))
+    if not problem.fits_in_64_bits or not any(supply):
+        return start, {}
+    at, offer_of = Placement(problem, market.options.seed), np.full(cluster.n_nodes, -1)
+    for k, names in enumerate(bought.nodes):
+        nodes = [cluster.node_index[name] for name in names]
+        offer_of[nodes], at.open[nodes[start[k] :]] = k, False
+    kept, keys = offer_of < 0, [cluster.pods[i].key for i in at.pods]
+    pinned = _place_gangs(problem, at.open) if fixed is None else fixed
+    at.assign(
+        {p: cluster.node_index[pinned[key]] for p, key in enumerate(keys) if key in pinned}, check=False
+    )
+    np.maximum(at.free, 0, out=at.free)
+    at.pinned = at.node != OUT
+    kept[at.node[at.pinned]] = True
+    if fixed is not None:
+        at.allowed &= ~at.open
 
-    def __init__(self, market: Market, division: Division, most: Counts, budget: int | None) -> None:
-        self._market, self._division = market, division
-        self._most, self._budget = most, budget
-        problem = division.problem
-        self._asked = division.asked
-        free = np.vstack((problem.free_now, problem.slots_now[None, :])).astype(np.int64)
-        self._free = np.maximum(free, 0)
-        self._limits = np.array([np.where(cls.mask, cls.limit, 0) for cls in problem.classes], dtype=np.int64)
+    def counts() -> Counts:
+        return tuple(np.bincount(offer_of[at.open & (offer_of >= 0)], minlength=len(start)).tolist())
 
-    def pack(self, draft: Draft, until: Deadline) -> Packed:
-        """Put the pods of a draft on its nodes, and on as few more as they need."""
-        pods: dict[int, Ints] = {}
-        for (c, k), n in draft.pods.items():
-            if n:
-                pods.setdefault(k, np.zeros(len(self._asked), dtype=np.int64))[c] = n
-        cells: list[Bins] = []
-        total = list(draft.counts)
-        for done, (k, wanted) in enumerate(sorted(pods.items())):
-            end = Deadline.after(until.remaining / (len(pods) - done))
-            bins = self._bins(k, draft.counts)
-            self._fill(k, bins, wanted, end)
-            resizing = self._resizing(k)
-            resizing.enough(bins, wanted, total)
-            resizing.tight(bins, total)
-            cells.append(bins)
-        return self._outcome(tuple(total), cells, until)
+    prices = np.array([*(offer.price for offer in market.catalogue.offers), 0])[offer_of]
+    selection = NodeSelection(at, prices, kept, lambda: limits.permit(counts()))
+    until = Deadline.after(seconds)
+    selection.construct(until.fraction(0.5))
+    selection.improve(min(sum(supply), len(keys)), until, floor=floor)
+    renamed: dict[str, str] = {}  # the open nodes of an offer become its first nodes
+    for old, new in zip(bought.nodes, market.names(counts()), strict=True):
+        renamed.update(zip((name for name in old if at.open[cluster.node_index[name]]), new, strict=True))
+    targets = [renamed.get(name, name) for name in cluster.node_names]
+    return counts(), {key: targets[node] for key, node in zip(keys, at.node, strict=True) if node != OUT}
 
-    def _bins(self, k: int, counts: Counts) -> Bins:
-        """Return a cell's own nodes and those that are bought, empty."""
-        cell, names = self._division.cells[k], self._division.nodes
-        bought = [offer for offer in cell.offers for _ in range(counts[offer])]
-        nodes = np.array([*cell.own, *(names[offer] for offer in bought)], dtype=np.int64)
-        limits = self._limits[:, nodes]
-        return Bins(
-            [*cell.own, *(-1 - offer for offer in bought)],
-            self._free[:, nodes],
-            limits,
-            np.zeros_like(limits),
-        )
 
-    def _fill(self, k: int, bins: Bins, wanted: Ints, until: Deadline) -> None:
-        """Put as many pods as have room on nodes."""
-        first, shape_of = self._shapes(k, wanted)
-        asked = self._asked[first]
-        number = np.bincount(shape_of, wanted[wanted > 0], len(first)).astype(np.int64)
-        found = filled(number, asked, bins.free, bins.most[first])
-        if int(found.sum()) < int(number.sum()):
-            found = crammed(asked, bins.free, bins.most[first], number, until)
-            swapped = Swaps(asked, bins.free, bins.most[first], found).run(until)
-            found = eased(asked, bins.free, swapped)
-            if int(found.sum()) < int(number.sum()):
-                found = searched(
-                    self._market.options, asked, bins.free, bins.most[first], number, found, until
-                )
-        for c, shape in zip(np.flatnonzero(wanted).tolist(), shape_of.tolist(), strict=True):
-            left = int(wanted[c])
-            for n in np.flatnonzero(found[shape]).tolist():
-                bins.counts[c, n] = taken = min(left, int(found[shape, n]))
-                found[shape, n] -= taken
-                left -= taken
-
-    def _shapes(self, k: int, wanted: Ints) -> tuple[Ints, Ints]:
-        """Gather classes that are alike on all nodes of a cell.
-
-        Returns
-        -------
-        int array (S,)
-            A class of each shape.
-        int array
-            The shape of each class that is wanted, in their order.
-        """
-        cell, classes = self._division.cells[k], np.flatnonzero(wanted)
-        nodes = [*cell.own, *(self._division.nodes[offer] for offer in cell.offers)]
-        known: dict[bytes, int] = {}
-        for c in classes.tolist():
-            known.setdefault(self._key(c, nodes), c)
-        place = {key: s for s, key in enumerate(known)}
-        return np.array([*known.values()]), np.array([place[self._key(c, nodes)] for c in classes.tolist()])
-
-    def _key(self, c: int, nodes: Sequence[int]) -> bytes:
-        return bytes(self._asked[c].tobytes() + self._limits[c, nodes].tobytes())
-
-    def _resizing(self, k: int) -> Resizing:
-        offers = self._division.cells[k].offers
-        nodes = [self._division.nodes[offer] for offer in offers]
-        free, limits = self._free[:, nodes], self._limits[:, nodes]
-        return Resizing(self._market, offers, free, limits, self._asked, self._most, self._budget)
-
-    def _outcome(self, counts: Counts, cells: Iterable[Bins], until: Deadline) -> Packed:
-        """Name pods and nodes, and put the pods in an order."""
-        bought = self._market.bought(counts)
-        problem = build_problem(build_cluster(bought.snapshot))
-        cluster, known = problem.cluster, self._division.problem
-        new = [iter(names) for names in bought.nodes]
-        pods = [iter(cls.pods) for cls in known.classes]
-        placed: dict[int, int] = {}
-        for bins in cells:
-            for n, name in enumerate(bins.names):
-                node = known.cluster.node_names[name] if name >= 0 else next(new[-1 - name])
-                for c in np.flatnonzero(bins.counts[:, n]).tolist():
-                    for i in islice(pods[c], int(bins.counts[c, n])):
-                        placed[cluster.pod_index[known.cluster.pods[i].key]] = cluster.node_index[node]
-        result = Sequencer(problem).order(Assignment(placed, frozenset()), until)
-        # nothing but filters was looked at: of a gang, say, there may be too few pods
-        moves = salvage(problem, result.partial if result.moves is None else result.moves, {})
-        return Packed(counts, complete(problem, moves, {}).outcome)
+def _place_gangs(problem: Problem, within: Bools) -> dict[str, str]:
+    """Place pod groups through the filters, by priority and size; local search does not know their rules."""
+    cluster, rules = problem.cluster, MoveRules(problem.cluster, {})
+    members, sizes = [i for i in cluster.pending if i in rules.cohort], Counter(rules.cohort.values())
+    members.sort(key=lambda i: (-cluster.pods[i].priority, -sizes[rules.cohort[i]]))
+    binds = place_replacements(
+        rules,
+        problem.state.copy(),
+        dict.fromkeys(members, OUT),
+        lambda state, pod, allowed: choose_node(state, pod, tightest, allowed & within, groups=False),
+    )
+    return {cluster.pods[bind.pod].key: cluster.node_names[bind.node] for bind in binds}

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....encoders.build import build_problem
-from ....framework.build import build_cluster
+from ....encoders.topology_spread import spread_groups
 from ....framework.rules.affinity import matches_incoming, required_affinity
 from ....framework.rules.spread import hard_constraints, spread_matches
+from ....solver.plans.topology import HOSTNAME
+from ...packing.exclusion import exclusive_classes
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
@@ -37,15 +39,50 @@ class Sample:
 
     def takes(self, nodes: Ints) -> Ints:
         """Return how many pods of each class one of the nodes takes at most, (C, N)."""
-        limits = [
-            np.where(cls.mask, np.minimum(cls.limit, cls.size), 0)[nodes] for cls in self.problem.classes
-        ]
-        return np.array(limits, dtype=np.int64).reshape(len(limits), len(nodes))
+        return self._limits[:, nodes]
+
+    @cached_property
+    def _limits(self) -> Ints:
+        problem, units = self.problem, self.problem.cluster.unit_of
+        rows = [np.where(cls.mask, np.minimum(cls.limit, cls.size), 0) for cls in problem.classes]
+        limits = np.array(rows, dtype=np.int64).reshape(len(rows), problem.cluster.n_nodes)
+        fixed = np.array(problem.fixed_pods, dtype=np.int64)
+        for classes, members, keyed in exclusive_classes(problem):
+            occupied = np.isin(np.arange(len(keyed)), problem.state.node_of[fixed[members[units[fixed]]]])
+            for cls in classes:
+                np.minimum(limits[cls.index], ~occupied, out=limits[cls.index], where=keyed)
+        return limits
 
     @property
     def sizes(self) -> Ints:
         """Pods of each class, (C,)."""
         return np.array([cls.size for cls in self.problem.classes], dtype=np.int64)
+
+    @cached_property
+    def placeable(self) -> list[tuple[int, ...]]:
+        """Of each class, as many pods as any purchase may place.
+
+        Topology spread limits them if domains are fewer than minDomains, or if nothing is offered in one.
+        """
+        problem = self.problem
+        pods = [cls.pods if cls.mask.any() else () for cls in problem.classes]
+        offered = np.isin(np.arange(problem.cluster.n_nodes), self.nodes)
+        for group in spread_groups(problem, hard_constraints):
+            if group.constraint.topology_key == HOSTNAME:
+                continue
+            domains, running = (
+                [list(group.members(d)) for d in group.domains],
+                group.matching.fixed * ~offered,
+            )
+            reachable = sum((cls.limit for cls in group.matching.classes), running)
+            minima = [reachable[nodes].sum() for nodes in domains if not offered[nodes].any()]
+            if minima or group.counts_from_zero:
+                ceiling = group.constraint.max_skew + (0 if group.counts_from_zero else min(minima))
+                space = sum(max(ceiling - running[nodes].sum(), 0) for nodes in domains)
+                for cls in group.counted_carriers:
+                    if not (cls.mask & ~group.eligible & (group.domain_of >= 0)).any():
+                        pods[cls.index] = pods[cls.index][:space]
+        return pods
 
     def useful(self, counts: Counts) -> Counts:
         """Lower numbers of nodes to those that can each have a pod, or help one by their daemons."""
@@ -83,7 +120,7 @@ class Sample:
 def sample(market: Market) -> Sample:
     """Look at one node of each offer."""
     bought = market.stripped((1,) * len(market.catalogue.offers))
-    cluster = build_cluster(bought.snapshot)
+    cluster = market.cluster_of(bought)
     problem = build_problem(cluster)
     nodes = np.array([cluster.node_index[name] for [name] in bought.nodes], dtype=np.int64)
     others = np.setdiff1d(np.arange(cluster.n_nodes), nodes)

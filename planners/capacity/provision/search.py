@@ -1,7 +1,6 @@
-"""The cheapest purchase: heuristics first, bounds by sums, then the round and the purchase as one model.
+"""The cheapest purchase: autoscaler orders, local search from a relaxation, and then an exact model.
 
-What is best so far is a purchase whose round has been solved and replayed (`Market.trial`). The heuristics'
-purchases are tried like any other, so the answer is never behind them.
+The incumbent is always a purchase whose round has been solved and replayed (`Market.trial`).
 """
 
 from __future__ import annotations
@@ -12,24 +11,21 @@ from typing import TYPE_CHECKING, Final
 from ....models import tiers
 from ....models.errors import KubestowError, is_interrupt
 from ....models.inputs.purchases import money
-from ....solver.deadline import NEVER, Deadline, monotonic
+from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.objective import TierValue
 from ....solver.search.state import decisions
 from .estimate import EXPANDERS, ONE_BY_ONE, Estimator
-from .large import draft_purchases
 from .master import NODES, PRICE, Master
 from .order import Limits
-from .plain import is_plain
+from .packing import pack
 from .proposals import combined, exhaust, values
 from .sample import sample
 from .sums import Sums, kinds_of, without_dominated
-from .top_up import topped_up
 from .trial import worth
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ....solver.plans.outcome import Outcome
     from .estimate import Expander
     from .sample import Sample
     from .trial import Counts, Market, Trial
@@ -37,15 +33,13 @@ if TYPE_CHECKING:
 # Pairs of a class and a node to be bought up to which the round and the purchase are one model.
 _LARGEST_MASTER: Final = 20_000
 
-# Shares of the time that is left: for what an autoscaler orders, for one round, for the bound by sums, also
-# before drafts; what is kept for all that comes after drafts.
-_SHARE_OF_ORDER: Final = 0.1
+# Shares of the remaining time: for one round, for local search, and for the aggregate relaxation.
 _SHARE_OF_TRIAL: Final = 0.25
-_SHARE_OF_SUMS: Final = 0.25
-_SHARE_OF_FIRST_SUMS: Final = 0.1
-_SHARE_OF_REST: Final = 0.2
-# The share for a purchase from the sums in a large round, and the least time for a bound.
-_SHARE_OF_FIRST: Final = 0.4
+_SHARE_OF_PACKING: Final = 0.5
+_SHARE_OF_SUMS: Final = 0.15
+# Further nodes that local search may open, over all offers.
+_SPARE_NODES: Final = 96
+# The least time for a bound or for local search.
 _LEAST_SECONDS: Final = 0.5
 
 
@@ -95,114 +89,117 @@ class _Search:
         self._until = until
         self._begin = begin
         self._least = least_of(market, budget)
-        self._ideal: dict[str, int] = {}
-        self._bounds: dict[Counts, dict[str, int]] = {}
-        self._begin("one node of each group")
-        self._samples = sample(market) if market.waiting and market.catalogue.offers else None
-        self._general = (
-            self._samples is not None and len(market.waiting) > ONE_BY_ONE and not is_plain(self._samples)
-        )
-        first = self._least if self._samples is None else self._presolve(self._samples)
-        start = monotonic()
-        self._found = Found(self._tried(first, share=_SHARE_OF_FIRST if self._general else _SHARE_OF_TRIAL))
-        self._trial_seconds = monotonic() - start
-
-    def _presolve(self, samples: Sample) -> Counts:
-        """Stop expecting the pods that no node can take; return the first purchase to try."""
-        market, problem = self._market, samples.problem
-        market.expect_only(
-            problem.cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods
-        )
-        if not self._general:
-            return self._least
-        sums = self._sums_of(samples, self._most(samples))
-        found = sums.bounds((0,) * len(market.levels), self._until.fraction(_SHARE_OF_FIRST_SUMS))
-        self._ideal = found.bounds
-        return sums.purchase(found, self._least, Limits(market.catalogue, self._budget))
-
-    def _sums_of(self, samples: Sample, most: Counts) -> Sums:
-        kinds = without_dominated(kinds_of(samples, self._market, most), samples.sizes)
-        return Sums(samples, self._market, kinds, self._budget)
-
-    def _has_time(self) -> bool:
-        """Whether another round can be solved in time; small and plain rounds always can."""
-        return not self._general or (
-            self._until.remaining > self._trial_seconds and not self._found.interrupted
-        )
-
-    def _top_up(self, samples: Sample) -> None:
-        """Add nodes for the pods that the best purchase leaves pending, as long as that helps."""
-        limits = Limits(self._market.catalogue, self._budget)
-        while self._has_time():
-            best = self._found.best
-            counts = topped_up(samples, best, limits)
-            if counts == best.counts or self._offer(counts, share=_SHARE_OF_FIRST) is not self._found.best:
-                return
+        self._limits = Limits(market.catalogue, budget)
+        self._trial_seconds = 0.0
 
     def run(self) -> Found:
         """Search until the best purchase is proven, or time is up."""
-        found = self._found
+        market = self._market
+        if not market.waiting or not market.catalogue.offers:
+            found = self._found = Found(market.trial(self._least, max(self._until.remaining, 1e-6)))
+            found.bounds = self._values() if found.best.proven else {}
+            return found
+        self._begin("one node of each group")
+        samples = sample(market)
+        problem = samples.problem
+        market.expect_only(problem.cluster.pods[i].key for pods in samples.placeable for i in pods)
+        orders = {expander: self._order(samples, expander) for expander in EXPANDERS}
+        self._until = self._until.reserving(self._trial_seconds / 2)  # for writing the answer
+        found = self._found = Found(min(orders.values(), key=lambda trial: trial.worth), heuristics=orders)
         try:
-            if (samples := self._samples) is None:
-                found.bounds = self._values() if found.best.proven else {}
-                return found
-            if self._general:
-                self._top_up(samples)
-            orders, most = self._orders(samples), self._most(samples)
-            prices = [self._market.catalogue.price(counts) for counts in orders.values()]
-            large = self._size(samples, self._at(most, min(prices, default=None))) > _LARGEST_MASTER
-            first = large and self._budget is None and not self._general
-            if first:  # an order that costs more than what places all pods is tried soon
-                self._summed(samples, most, self._market.most, _SHARE_OF_FIRST_SUMS)
-                self._by_blueprints(samples, most)
-            self._try_out(orders)
-            master = self._small_enough(samples, most)
-            if master is None and not first and not self._general:
-                self._by_blueprints(samples, most)
-            self._sums(samples, most, exact=master is not None)
-            if master is not None and found.bounds != self._values():
-                self._exactly(master)
-            self._bound_price(samples, most)
+            self._improve(samples, self._most(samples))
         except BaseException as error:
             if not is_interrupt(error):
                 raise
             found.interrupted = True
         return found
 
-    # -- purchases ------------------------------------------------------------
-
-    def _tried(self, counts: Counts, known: Outcome | None = None, share: float = _SHARE_OF_TRIAL) -> Trial:
-        return self._market.trial(counts, max(share * self._until.remaining, 0.0), known)
-
-    def _offer(self, counts: Counts, known: Outcome | None = None, share: float = _SHARE_OF_TRIAL) -> Trial:
-        """Try a purchase out; it is the best one from then on where it is better."""
-        trial = self._tried(counts, known, share)
-        if trial.worth < self._found.best.worth:
-            self._found.best = trial
-        self._found.interrupted |= trial.plan.stats.interrupted
+    def _order(self, samples: Sample, expander: Expander) -> Trial:
+        """Schedule the pods greedily on what an autoscaler orders. This baseline ignores the time limit."""
+        self._begin(f"autoscaler scale-up ({expander})")
+        counts = Estimator(self._market, samples, self._least, self._budget).order(expander)
+        start = monotonic()
+        trial = self._market.trial(counts, 0)
+        self._trial_seconds = max(self._trial_seconds, monotonic() - start)
         return trial
 
-    def _orders(self, samples: Sample) -> dict[Expander, Counts]:
-        """Return what an autoscaler orders, as far as that is found out in time."""
-        estimator = Estimator(self._market, samples, self._least, self._budget)
-        orders: dict[Expander, Counts] = {}
-        for expander in EXPANDERS if self._has_time() else ():
-            self._begin(f"autoscaler estimate ({expander})")
-            until = self._until.fraction(_SHARE_OF_ORDER)
-            counts = estimator.order(expander, NEVER if estimator.small else until)
-            if counts is not None:
-                orders[expander] = counts
-        return orders
+    def _improve(self, samples: Sample, most: Counts) -> None:
+        found, market = self._found, self._market
+        self._begin("aggregate relaxation bound")
+        kinds = without_dominated(kinds_of(samples, market, most), samples.sizes)
+        sums = Sums(samples, market, kinds, self._budget)
+        relaxed = sums.bounds(found.best.placed, self._bound_deadline())
+        self._stop_if(interrupted=relaxed.interrupted)
+        start = sums.purchase(relaxed, self._least, self._limits)
+        useful = {k for kind in kinds for k in kind.offers}
+        spares = tuple(n if k in useful else 0 for k, n in enumerate(most))
+        self._set_bounds(relaxed.bounds)
+        if found.bounds != self._values() and not self._until.expired:
+            self._extend(self._pack(start, spares, floor=relaxed.bounds.get(PRICE, 0)), spares)
+        # Unused spare nodes count as empty spread domains, which can mislead local search.
+        if (
+            self._has_time()
+            and worth(market.most, market.catalogue.price(start), sum(start)) < found.best.worth
+        ):
+            self._extend(self._offer(start), spares)
+        if self._has_time():
+            self._offer(found.best.counts, found.best.plan.placed())
+        self._set_bounds(relaxed.bounds)
+        if found.bounds == self._values():
+            return
+        master = self._small_enough(samples, most)
+        if not relaxed.optimal and not self._until.expired:
+            until = self._until.reserving(self._trial_seconds).fraction(_SHARE_OF_TRIAL if master else 0.8)
+            before, again = (
+                found.bounds,
+                Sums(samples, market, kinds, self._budget).bounds(found.best.placed, until),
+            )
+            self._set_bounds(again.bounds)
+            found.bounds = self._sharper(before, found.bounds)
+            self._stop_if(interrupted=again.interrupted)
+        if master is not None and found.bounds != self._values():
+            self._exactly(master)
+        if found.best.price and not found.bounds.get(PRICE) and not found.interrupted:
+            sums = Sums(samples, market, kinds, self._budget)
+            found.bounds[PRICE] = sums.bound_price(found.best.placed, self._bound_deadline())
 
-    def _try_out(self, orders: Mapping[Expander, Counts]) -> None:
-        """Try orders; by kube-scheduler alone where they cost more than what places all pods."""
-        for expander, counts in orders.items():
-            if not self._has_time():
+    def _has_time(self) -> bool:
+        """Whether another purchase can be tried before the deadline."""
+        return self._until.remaining > 2.5 * self._trial_seconds
+
+    def _bound_deadline(self) -> Deadline:
+        return max(self._until.fraction(_SHARE_OF_SUMS), Deadline.after(_LEAST_SECONDS))
+
+    def _stop_if(self, *, interrupted: bool) -> None:
+        if interrupted or any(trial.plan.stats.interrupted for trial in self._market.trials.values()):
+            raise KeyboardInterrupt
+
+    def _offer(self, counts: Counts, hint: Mapping[str, str] | None = None) -> Trial:
+        """Solve the round after a purchase, and keep it unless it is worse than the incumbent."""
+        left = self._until.remaining
+        seconds = min(_SHARE_OF_TRIAL * left + 2 * self._trial_seconds, left - self._trial_seconds / 2)
+        trial = self._market.trial(counts, max(seconds, 1e-6), hint)
+        if trial.worth <= self._found.best.worth:
+            self._found.best = trial
+        self._stop_if(interrupted=False)
+        return trial
+
+    def _pack(
+        self, start: Counts, most: Counts, fixed: Mapping[str, str] | None = None, floor: int = 0
+    ) -> Trial:
+        """Try the purchase that local search reaches from `start`."""
+        self._begin("local search")
+        extra = max(2, _SPARE_NODES // len(start))
+        supply = tuple(max(n, min(2 * n + extra, limit)) for n, limit in zip(start, most, strict=True))
+        seconds = max(_SHARE_OF_PACKING * (self._until.remaining - 2.5 * self._trial_seconds), _LEAST_SECONDS)
+        return self._offer(*pack(self._market, self._limits, start, supply, fixed, seconds, floor))
+
+    def _extend(self, trial: Trial, most: Counts) -> None:
+        """Add nodes for the pods that a plan leaves pending, and drop its empty nodes, while that helps."""
+        while trial.placed != self._market.most and self._has_time():
+            before, trial = trial, self._pack(trial.counts, most, trial.plan.placed())
+            if trial.worth >= before.worth:
                 return
-            self._begin(f"the round after scale-up ({expander})")
-            best = self._found.best
-            behind = worth(self._market.most, self._market.catalogue.price(counts), sum(counts)) > best.worth
-            self._found.heuristics[expander] = self._offer(counts, share=0 if behind else _SHARE_OF_TRIAL)
 
     def _most(self, samples: Sample) -> Counts:
         """Return how many nodes of each offer can be of use."""
@@ -214,16 +211,6 @@ class _Search:
             group = limits[offer.group].most
             most.append(min(pods, *(n for n in (offer.stock, group) if n is not None), *shared, pods))
         return tuple(map(max, samples.useful(tuple(most)), self._least))
-
-    def _by_blueprints(self, samples: Sample, most: Counts) -> None:
-        """Try purchases near the bound."""
-        self._begin("purchases near the bound")
-
-        def offer(counts: Counts, known: Outcome) -> bool:
-            return self._offer(counts, known) is self._found.best and not self._found.interrupted
-
-        until = self._until.fraction(1 - _SHARE_OF_REST)
-        draft_purchases(samples, self._market, most, self._budget, lambda: self._found.best, offer, until)
 
     # -- proof ------------------------------------------------------------
 
@@ -238,36 +225,14 @@ class _Search:
     def _values(self) -> dict[str, int]:
         return values(self._tiers())
 
-    def _summed(self, samples: Sample, most: Counts, placed: Counts, share: float) -> dict[str, int]:
-        """Search the bounds by sums of what is placed, and of the price of that; return the best known."""
-        self._begin("aggregate relaxation bound")
-        found = self._sums_of(samples, most).bounds(placed, self._until.fraction(share)).bounds
-        before = self._bounds.get(placed, {})
-        known = self._bounds[placed] = {**before, **found}
-        if PRICE in known:
-            known[PRICE] = max(each[PRICE] for each in (before, found) if PRICE in each)
-        return known
-
-    def _sums(self, samples: Sample, most: Counts, *, exact: bool) -> None:
-        """Bound what is placed, and what it costs to place so much."""
-        best, reached = self._found.best, self._values()
-        share = _SHARE_OF_SUMS if exact or self._general else 1.0
-        known = self._ideal
-        if NODES not in known:
-            known = known | self._summed(samples, most, best.placed, share)
+    def _set_bounds(self, known: Mapping[str, int]) -> None:
+        reached = self._values()
         names = map(tiers.scheduled, self._market.levels)
         bounds = self._found.bounds = {**dict(zip(names, self._market.most, strict=True)), PRICE: 0, NODES: 0}
         for name in bounds:  # a bound of the sums assumes that the tiers above are at theirs
             bounds[name] = known.get(name, bounds[name])
             if bounds[name] != reached[name]:
                 break
-
-    def _bound_price(self, samples: Sample, most: Counts) -> None:
-        """Bound the price of placing what the final purchase places, if the tiers above left it open."""
-        found = self._found
-        if found.best.price and not found.bounds.get(PRICE) and not found.interrupted:
-            until = max(self._until.fraction(_SHARE_OF_SUMS), Deadline.after(_LEAST_SECONDS))
-            found.bounds[PRICE] = self._sums_of(samples, most).bound_price(found.best.placed, until)
 
     def _at(self, most: Counts, price: int | None) -> Counts:
         """Leave out nodes that together cost more than a price."""
@@ -290,7 +255,7 @@ class _Search:
         # where all are placed, what costs more is no better
         useful = self._at(most, best.price if best.placed == self._market.most else None)
         large = self._size(samples, useful) > _LARGEST_MASTER or not self._has_time()
-        large |= self._general and decisions(samples.problem) > _LARGEST_MASTER
+        large |= len(self._market.waiting) > ONE_BY_ONE and decisions(samples.problem) > _LARGEST_MASTER
         return None if large else Master(self._market, useful, self._budget)
 
     def _exactly(self, master: Master) -> None:

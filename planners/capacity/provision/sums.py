@@ -134,14 +134,20 @@ class Sums:
         self._market = market
         demand = amounts(sample.problem)[1].tolist()
         equivalent: dict[Hashable, list[PodClass]] = {}
-        for cls in sample.problem.classes:
+        for cls in (c for c in sample.problem.classes if sample.placeable[c.index]):
             usable = tuple(bool(kind.takes[cls.index]) for kind in kinds)
-            apart = cls.index if len(demand) * len(kinds) <= _MOST_PAIRS else None
+            # Merging would hide that a class needs a new node for each further pod.
+            existing = sum(kind.takes[cls.index] for kind in kinds if not kind.offers)
+            single = cls.size > existing + 1 and all(k.takes[cls.index] <= 1 for k in kinds if k.offers)
+            apart = cls.index if single or len(demand) * len(kinds) <= _MOST_PAIRS else None
             equivalent.setdefault((apart, cls.priority, cls.bounded, usable, *demand[cls.index]), []).append(
                 cls
             )
         merged = list(equivalent.values())
-        self._classes = [replace(each[0], pods=tuple(i for c in each for i in c.pods)) for each in merged]
+        self._classes = [
+            replace(each[0], pods=tuple(i for c in each for i in sample.placeable[c.index]))
+            for each in merged
+        ]
         self._demand = [demand[cls.index] for cls in self._classes]
         self._kinds = kinds = [
             replace(kind, takes=np.array([sum(kind.takes[c.index] for c in each) for each in merged]))

@@ -1,283 +1,174 @@
-"""First-fit decreasing in numbers, for rounds whose pods look at room, labels, taints and spread alone.
+"""The autoscaler's first-fit decreasing on counters, without building a cluster for each new node.
 
-What a node has free, and how many pods each spread constraint counts in a domain, is all that such pods look
-at: the estimator fills nodes without a cluster being built for each. It gives the same orders as with
-kube-scheduler's filters (`estimate`).
+It knows capacities, static filters, topology spread, anti-affinity and host ports. Where pods have no other
+constraints, it orders what `estimate.Filters` orders.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from functools import partial
-from typing import TYPE_CHECKING, Final
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import groupby
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
+from ....encoders.topology_spread import spread_groups
+from ....framework.rules.spread import hard_constraints
+from ....solver.local.coupling import conflicts
+from ....solver.plans.topology import HOSTNAME
 from .order import Option, decreasing
+from .sums import amounts
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
-    from ....encoders.problem import PodClass
-    from ....framework.rules.spread import SpreadConstraint
-    from ....framework.vocabulary.arrays import Bools, Ints
-    from ....solver.deadline import Deadline
+    from ....framework.vocabulary.arrays import Ints
     from .order import Limits, Placed
     from .sample import Sample
     from .trial import Counts, Market
 
-_INFINITE: Final = 2**31 - 1
+Node = tuple[int, int]
+"""A node of the sample, and which copy of it."""
 
 
 @dataclass(eq=False)
-class _Rule:
-    """A spread constraint: its nodes and domains, and how many pods it counts where.
+class _Counter:
+    """Counts some pods by domain. `domains` (-1 for none) and `running` are indexed by sample node."""
 
-    Attributes
-    ----------
-    fixed : int array (N,)
-        Running pods that count.
-    matching : frozenset of int
-        Classes that count.
-    """
+    domains: list[int]
+    running: list[int]
+    per_node: bool
 
-    place: int
-    constraint: SpreadConstraint
-    domain_of: Ints
-    eligible: Bools
-    fixed: Ints
-    matching: frozenset[int]
-
-
-@dataclass(eq=False)
-class _Filled:
-    """Nodes and what is on them.
-
-    Attributes
-    ----------
-    kinds : list of int
-        Of each node, the node of the sample that it is like.
-    names : list
-        How plans name each node.
-    free : int array (N, R+1)
-        The last column is pod slots.
-    counts : list of dict
-        Of each rule, pods by domain that is there.
-    """
-
-    free: Ints
-    counts: list[dict[int, int]]
-    kinds: list[int] = field(default_factory=list)
-    names: list[Hashable] = field(default_factory=list)
+    def domain(self, node: Node) -> Hashable:
+        return node if self.per_node else self.domains[node[0]]
 
 
 class Tally:
-    """Fills nodes as `estimate.Filters` does.
-
-    Parameters
-    ----------
-    limits : Limits
-        What may be ordered.
-    """
+    """Fills nodes for one order; each call of `settle` continues from the previous one."""
 
     def __init__(self, market: Market, sample: Sample, limits: Limits) -> None:
         self._market, self._sample, self._limits = market, sample, limits
-        problem = sample.problem
-        self._cluster = problem.cluster
-        self._free = np.vstack((problem.free_now, problem.slots_now[None, :])).T.astype(np.int64)
-        self._takes = sample.takes(np.arange(problem.cluster.n_nodes)) > 0
-        self._asked = np.array([_asked(cls) for cls in problem.classes], dtype=np.int64)
-        self._needs = [[(r, n) for r, n in enumerate(row) if n] for row in self._asked.tolist()]
-        cluster, waiting = self._cluster, sorted(i for cls in problem.classes for i in cls.pods)
-        self._number = {cluster.pods[i].key: i for i in waiting}
-        self._class_of = np.full(len(cluster.pods), -1, dtype=np.int64)
-        for cls in problem.classes:
-            self._class_of[list(cls.pods)] = cls.index
-        self._priorities = np.array([pod.priority for pod in cluster.pods], dtype=np.int64)
-        self._usage = np.array(cluster.usage, dtype=float).reshape(len(cluster.pods), -1)
-        self._rules: dict[Hashable, _Rule] = {}
-        self._of_class = [self._rules_of(cls) for cls in problem.classes]
-        self._counted = [
-            [rule for rule in self._rules.values() if c in rule.matching] for c in range(len(problem.classes))
-        ]
-        self._whole = np.asarray(self._cluster.allocatable, dtype=float)
-        self._filled_by = [
-            [rule for rule in self._rules.values() if rule.fixed[n]] for n in range(cluster.n_nodes)
-        ]
-        new = {*sample.nodes.tolist()}
-        self._here = [n for n in range(self._cluster.n_nodes) if n not in new]
-        self._whole_here = self._whole[:, self._here].sum(axis=1)
-        self._whole_new = self._whole[:, sample.nodes]
-        self._counts: list[dict[int, int]] = []
-        self._rest: Ints = np.zeros(0, dtype=np.int64)
+        problem, cluster = sample.problem, sample.problem.cluster
+        self._capacity, self._demand = amounts(problem)
+        self._allowed = np.array([cls.mask for cls in problem.classes])
+        self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+        self._priorities = np.array([pod.priority for pod in cluster.pods])
+        self._counted: dict[int, list[_Counter]] = defaultdict(list)
+        # A counter, how far it may exceed its minimum, and the domains below which that minimum is 0.
+        self._checks: dict[int, list[tuple[_Counter, int, float]]] = defaultdict(list)
+        self._add_constraints()
+        self._counts: dict[_Counter, dict[Hashable, int]] = {
+            counter: {} for checks in self._checks.values() for counter, _, _ in checks
+        }
+        self._free: dict[Node, Ints] = {}
+        self._existing = np.setdiff1d(np.arange(cluster.n_nodes), sample.nodes)
+        self._pending = sorted(self._class_of)
 
-    def _rules_of(self, cls: PodClass) -> list[tuple[_Rule, int]]:
-        """Return the constraints of a class, each with whether the pod counts for itself."""
-        problem, found = self._sample.problem, []
-        for constraint in hard_constraints(self._cluster, cls.pod):
-            key = group_key(self._cluster, cls.pod, constraint)
-            if key not in self._rules:
-                ask = problem.by_labels(partial(spread_matches, self._cluster, constraint, cls.pod))
-                matching = problem.select(ask, terminating=False)
-                self._rules[key] = _Rule(
-                    len(self._rules),
-                    constraint,
-                    self._cluster.domains(constraint.topology_key).ids.astype(np.int64),
-                    eligible_nodes(self._cluster, cls.pod, constraint),
-                    matching.fixed,
-                    frozenset(each.index for each in matching.classes),
-                )
-            found.append((self._rules[key], int(constraint.self_match)))
-        return found
-
-    # -- what an estimator asks ------------------------------------------------------------
+    def _add_constraints(self) -> None:
+        problem, cluster = self._sample.problem, self._sample.problem.cluster
+        for group in spread_groups(problem, hard_constraints):
+            rule, domains = group.constraint, np.where(group.eligible, group.domain_of, -1)
+            counter = _Counter(domains.tolist(), group.matching.fixed.tolist(), rule.topology_key == HOSTNAME)
+            for cls in group.matching.classes:
+                self._counted[cls.index].append(counter)
+            for cls in group.carriers:
+                self._allowed[cls.index] &= group.domain_of >= 0
+                skew = rule.max_skew - (cls.index in group.counting)
+                self._checks[cls.index].append((counter, skew, rule.min_domains))
+        units, fixed = (
+            cluster.unit_of[[c.pod for c in problem.classes]],
+            np.array(problem.fixed_pods, dtype=int),
+        )
+        for key, ids, *sides in conflicts(problem):
+            for marking, avoiding in (sides, sides[::-1]):
+                if avoiding[units].any():
+                    nodes = problem.state.node_of[fixed[marking[cluster.unit_of[fixed]]]]
+                    counter = _Counter(
+                        ids.tolist(), np.bincount(nodes, minlength=len(ids)).tolist(), key == HOSTNAME
+                    )
+                    for c in np.flatnonzero(marking[units]).tolist():
+                        self._counted[c].append(counter)
+                    for c in np.flatnonzero(avoiding[units]).tolist():
+                        self._checks[c].append((counter, 0, np.inf))
 
     def settle(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
-        """Place pods where there is room; return all that are placed, and those that are left."""
-        filled = self._filled(counts, placed)
-        pods = np.array([i for key, i in self._number.items() if key not in placed], dtype=np.int64)
-        bought = self._market.names(counts)
-        called = [*(self._cluster.node_names[n] for n in self._here), *(n for each in bought for n in each)]
-        ranks = np.empty(len(called), dtype=np.int64)
-        ranks[sorted(range(len(called)), key=called.__getitem__)] = np.arange(len(called))
-        found = dict(placed)
-        left: list[int] = []
-        for c, run in self._runs(pods, counts):
-            for at, i in enumerate(run):
-                node = self._first(filled, ranks, c)
-                if node is None:
-                    left += run[at:]
+        """Place pods on the first node by name that takes them; return all placements, and the other pods."""
+        cluster = self._sample.problem.cluster
+        named = {cluster.node_names[n]: (n, 0) for n in self._existing.tolist()}
+        for n, names in zip(self._sample.nodes.tolist(), self._market.names(counts), strict=True):
+            named.update((name, (n, copy)) for copy, name in enumerate(names))
+        nodes = [named[name] for name in sorted(named)]
+        position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
+        rows = [self._free[node] if node in self._free else self._add(node) for node in nodes]
+        free, found = np.array(rows).reshape(len(nodes), len(self._capacity)), dict(placed)
+        self._free, allowed = dict(zip(nodes, free, strict=True)), self._allowed[:, [n for n, _ in nodes]]
+        for i in self._pending:
+            if (k := position.get(placed.get(cluster.pods[i].key))) is not None:
+                self._put(self._class_of[i], nodes[k], free[k])
+        for c, run in self._runs([i for i in self._pending if cluster.pods[i].key not in placed], counts):
+            for i in run:
+                fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
+                if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
                     break
-                self._put(filled, node, c)
-                found[self._cluster.pods[i].key] = filled.names[node]
-        self._counts, self._rest = filled.counts, np.array(sorted(left), dtype=np.int64)
-        return found, [self._cluster.pods[i].key for i in left]
+                self._put(c, nodes[k], free[k])
+                found[cluster.pods[i].key] = nodes[k]
+        self._pending = [i for i in self._pending if cluster.pods[i].key not in found]
+        return found, [cluster.pods[i].key for i in self._pending]
 
-    def tried(
-        self, offer: int, batch: int, counts: Counts, placed: Placed, pods: Sequence[str], until: Deadline
-    ) -> Option | None:
-        """Fill new nodes of an offer as long as each takes a pod, beside what was settled last."""
-        del batch, placed, pods
-        filled, now = _Filled(self._free[:0], [{**each} for each in self._counts]), counts
-        rest = self._rest
-        taken: dict[str, Hashable] = {}
-        while len(rest) and self._limits.allowed(offer, now, now[offer] + 1) > now[offer]:
-            if until.expired:
+    def tried(self, offer: int, counts: Counts, placed: Placed) -> Option | None:
+        """Fill new nodes of an offer as long as each takes a pod."""
+        problem, n = self._sample.problem, int(self._sample.nodes[offer])
+        saved, self._counts = self._counts, {counter: dict(each) for counter, each in self._counts.items()}
+        rest = [i for i in self._pending if self._allowed[self._class_of[i], n]]
+        now, taken = counts, dict[int, Node]()
+        while rest and (more := self._limits.one_more([offer], now)) != now:
+            free, before = self._add(node := (n, now[offer])), len(taken)
+            fits = np.all(self._demand <= free, axis=1)
+            for c, run in self._runs(rest, more):
+                while fits[c] and self._admits(c, node) and (i := next(run, None)) is not None:
+                    self._put(c, node, free)
+                    taken[i], fits = node, np.all(self._demand <= free, axis=1)
+            if len(taken) == before:
                 break
-            more = (*now[:offer], now[offer] + 1, *now[offer + 1 :])
-            like_last = now is not counts
-            kind = int(self._sample.nodes[offer])
-            self._add(filled, kind, (offer, now[offer]), like_last=like_last)
-            filled.free = np.vstack((filled.free, self._free[kind]))
-            on = self._fill_last(filled, rest, more)
-            if not on:
-                break
-            taken.update((self._cluster.pods[i].key, filled.names[-1]) for i in on)
-            now, rest = more, rest[~np.isin(rest, on)]
-        if not taken:
+            now, rest = more, [i for i in rest if i not in taken]
+        self._counts = saved
+        if not (new := now[offer] - counts[offer]):
             return None
-        nodes = now[offer] - counts[offer]
-        return Option(offer, now, nodes, taken, self._waste(filled, range(nodes)))
+        used = new * problem.state.requested[:2, n] + problem.cluster.usage[list(taken), :2].sum(axis=0)
+        waste = sum(
+            1 - a / b for a, b in zip(used, new * problem.cluster.allocatable[:2, n], strict=True) if b
+        )
+        return Option(
+            offer, now, new, {problem.cluster.pods[i].key: node for i, node in taken.items()}, waste
+        )
 
-    # -- the steps ------------------------------------------------------------
+    def _add(self, node: Node) -> Ints:
+        """Count the running pods of a node, and return its free capacity."""
+        for counter, counts in self._counts.items():
+            if counter.domains[node[0]] >= 0:
+                domain = counter.domain(node)
+                counts[domain] = counts.get(domain, 0) + counter.running[node[0]]
+        return self._capacity[:, node[0]].copy()
 
-    def _filled(self, counts: Counts, placed: Placed) -> _Filled:
-        filled = _Filled(self._free[:0], [{} for _ in self._rules])
-        for n in self._here:
-            self._add(filled, n, self._cluster.node_names[n])
-        for offer, number in enumerate(counts):
-            for copy in range(number):
-                self._add(filled, int(self._sample.nodes[offer]), (offer, copy), like_last=copy > 0)
-        filled.free = self._free[filled.kinds]
-        place = {name: n for n, name in enumerate(filled.names)}
-        for key, name in placed.items():
-            self._put(filled, place[name], int(self._class_of[self._number[key]]))
-        return filled
+    def _put(self, c: int, node: Node, free: Ints) -> None:
+        free -= self._demand[c]
+        for counter in self._counted[c]:
+            if counter.domains[node[0]] >= 0:
+                self._counts[counter][counter.domain(node)] += 1
 
-    def _add(self, filled: _Filled, kind: int, name: Hashable, *, like_last: bool = False) -> None:
-        """Add a node; `like_last` tells that the one before is of its kind, so that its domains are there."""
-        filled.kinds.append(kind)
-        filled.names.append(name)
-        for rule in self._filled_by[kind] if like_last else self._rules.values():
-            domain = int(rule.domain_of[kind])
-            if rule.eligible[kind] and domain >= 0:
-                counts = filled.counts[rule.place]
-                counts[domain] = counts.get(domain, 0) + int(rule.fixed[kind])
-
-    def _put(self, filled: _Filled, node: int, c: int) -> None:
-        filled.free[node] -= self._asked[c]
-        self._count(filled, filled.kinds[node], c)
-
-    def _count(self, filled: _Filled, kind: int, c: int) -> None:
-        for rule in self._counted[c]:
-            if rule.eligible[kind]:
-                filled.counts[rule.place][int(rule.domain_of[kind])] += 1
-
-    def _spread(self, filled: _Filled, kind: int, c: int) -> bool:
-        """Whether constraints let a pod in."""
-        for rule, itself in self._of_class[c]:
-            counts, domain = filled.counts[rule.place], int(rule.domain_of[kind])
-            if domain < 0:
-                return False
-            few = len(counts) < rule.constraint.min_domains
-            least = 0 if few else min(counts.values(), default=_INFINITE)
-            if counts.get(domain, 0) + itself - least > rule.constraint.max_skew:
+    def _admits(self, c: int, node: Node) -> bool:
+        for counter, skew, min_domains in self._checks[c]:
+            counts = self._counts[counter]
+            excess = counts.get(counter.domain(node), 0) - skew
+            if excess > 0 and (len(counts) < min_domains or excess > min(counts.values())):
                 return False
         return True
 
-    def _runs(self, pods: Ints, counts: Counts) -> Iterator[tuple[int, list[int]]]:
-        """Yield pods in the estimator's order, those of one class that follow one another together."""
-        whole = self._whole_here + self._whole_new @ np.array(counts)
-        ordered = decreasing(pods, self._priorities[pods], self._usage[pods], whole)
-        classes = self._class_of[ordered]
-        ends = np.flatnonzero(np.diff(classes, append=-1)) + 1
-        start = 0
-        for end in ends.tolist():
-            yield int(classes[start]), ordered[start:end].tolist()
-            start = end
-
-    # -- nodes that take a pod ------------------------------------------------------------
-
-    def _first(self, filled: _Filled, ranks: Ints, c: int) -> int | None:
-        """Return the first node by name that takes a pod."""
-        asked = self._asked[c]
-        fits = self._takes[c, filled.kinds] & ((filled.free >= asked) | (asked == 0)).all(axis=1)
-        nodes = np.flatnonzero(fits)
-        for n in nodes[ranks[nodes].argsort()].tolist():
-            if self._spread(filled, filled.kinds[n], c):
-                return int(n)
-        return None
-
-    def _fill_last(self, filled: _Filled, pods: Ints, counts: Counts) -> list[int]:
-        """Fill the newest node; return the pods that are there."""
-        kind, node = filled.kinds[-1], len(filled.kinds) - 1
-        fits = self._takes[:, kind] & ((filled.free[node] >= self._asked) | (self._asked == 0)).all(axis=1)
-        free = filled.free[node].tolist()
-        found: list[int] = []
-        for c, run in self._runs(pods[fits[self._class_of[pods]]], counts):
-            asked = self._needs[c]
-            for i in run:
-                if any(free[r] < amount for r, amount in asked) or not self._spread(filled, kind, c):
-                    break
-                for r, amount in asked:
-                    free[r] -= amount
-                self._count(filled, kind, c)
-                found.append(i)
-        filled.free[node] = free
-        return found
-
-    def _waste(self, filled: _Filled, nodes: range) -> float:
-        """Return the share of nodes' cpu and memory that no pod requests."""
-        shares = []
-        for row in (0, 1):
-            whole = float(sum(self._whole[row, filled.kinds[n]] for n in nodes))
-            if whole:
-                free = float(sum(filled.free[n, row] for n in nodes))
-                shares.append(1 - (whole - free) / whole)
-        return sum(shares)
-
-
-def _asked(cls: PodClass) -> list[int]:
-    """Return what a pod takes of a node, pod slots last; nothing where its profile looks at no room."""
-    return [*cls.request.tolist(), 1] if cls.bounded else [0] * (len(cls.request) + 1)
+    def _runs(self, pods: Sequence[int], counts: Counts) -> Iterator[tuple[int, Iterator[int]]]:
+        """Yield the pods in the estimator's order, with consecutive pods of a class together."""
+        cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
+        size = cluster.allocatable.astype(float)
+        total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ counts
+        ordered = decreasing(chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total)
+        return groupby(ordered.tolist(), self._class_of.__getitem__)

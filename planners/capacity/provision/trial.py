@@ -12,16 +12,22 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ....encoders.build import build_problem
+from ....framework.build import build_cluster
+from ....framework.state.moves import Bind
 from ....models import tiers
 from ....models.lifecycle.daemons import is_daemon, is_mirror, node_meant
 from ....models.lifecycle.owners import owner_key
 from ....models.progress import unwatched
-from ....solver.api import solve_both, solve_round
+from ....solver.api import solve_greedy_round, solve_round
+from ....solver.ordering.decoding import complete, salvage
+from ....solver.ordering.deferring import attempt
 from ...comparison.what_if import settled
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
+    from ....framework.index.cluster import Cluster
     from ....models.inputs.changes import Changed, ChangeSet
     from ....models.inputs.purchases import Catalogue
     from ....models.plan import Plan
@@ -45,10 +51,8 @@ class Trial:
 
     Attributes
     ----------
-    placed, placed_by_greedy : tuple of int
-        Pods of each level that the plan places, and those that kube-scheduler places.
-    greedy : Plan or None
-        None where a plan was known to begin with.
+    placed : tuple of int
+        Pods of each level that the plan places.
     proven : bool
         Whether no plan of that cluster places more, level by level.
     """
@@ -56,10 +60,8 @@ class Trial:
     counts: Counts
     price: int
     placed: Counts
-    placed_by_greedy: Counts | None
     proven: bool
     plan: Plan
-    greedy: Plan | None
 
     @property
     def worth(self) -> Worth:
@@ -116,6 +118,8 @@ class Market:
         self.options = replace(options, limits=replace(options.limits, evictions=0))
         self.snapshot = replace(snapshot, limits=self.options.limits)
         self.trials: dict[Counts, Trial] = {}
+        self._bought: dict[Counts, Bought] = {}
+        self._last: Cluster | None = None
         self._progress = progress
         self._watch = watch
         self.too_small = self._too_small()
@@ -146,9 +150,7 @@ class Market:
     @cached_property
     def waiting(self) -> dict[str, int]:
         """Pods that wait, with their priority."""
-        from ....framework.build import build_cluster
-
-        cluster = build_cluster(self.snapshot, self._watch)
+        cluster = self.cluster_of(self.bought(()))
         return {cluster.pods[i].key: cluster.pods[i].priority for i in cluster.pending}
 
     @cached_property
@@ -173,9 +175,16 @@ class Market:
         """Return the cluster with a purchase."""
         if not any(counts):
             return Bought(self.snapshot, ((),) * len(counts), ())
-        changed = self._change(self.snapshot, self.catalogue.change_set(counts))
-        snapshot, daemons = settled(self.snapshot, changed)
-        return Bought(snapshot, _by_offer(changed, counts), daemons)
+        if counts not in self._bought:
+            changed = self._change(self.snapshot, self.catalogue.change_set(counts))
+            snapshot, daemons = settled(self.snapshot, changed)
+            self._bought[counts] = Bought(snapshot, _by_offer(changed, counts), daemons)
+        return self._bought[counts]
+
+    def cluster_of(self, bought: Bought) -> Cluster:
+        """Index a cluster, reusing what is known of the pods of the previous one."""
+        self._last = build_cluster(bought.snapshot, self._watch, like=self._last)
+        return self._last
 
     def names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
         """Return the names of the new nodes of each offer alone."""
@@ -191,34 +200,47 @@ class Market:
         pods = tuple(pod for pod in found.snapshot.pods if pod.spec.node_name or pod.key not in waiting)
         return replace(found, snapshot=replace(found.snapshot, pods=pods))
 
-    def trial(self, counts: Counts, seconds: float, known: Outcome | None = None) -> Trial:
-        """Solve the round after a purchase, from a plan that is known; each is solved once.
+    def trial(self, counts: Counts, seconds: float, hint: Mapping[str, str] | None = None) -> Trial:
+        """Solve the round after a purchase, starting from the nodes that `hint` gives to pods.
 
-        Once more where kube-scheduler's plan is wanted, too: where no plan is known.
+        Without time the plan is kube-scheduler's. A purchase with a proven plan is not solved again.
         """
-        there = self.trials.get(counts)
-        if there is None or (known is None and there.greedy is None):
-            options = replace(self.options, time_limit=max(seconds, 1e-6))
-            snapshot, greedy = self.bought(counts).snapshot, None
-            if known is None:
-                plan, greedy = solve_both(snapshot, options, self._progress, watch=self._watch)
-            else:
-                plan = solve_round(snapshot, options, self._progress, watch=self._watch, known=known).plan
-            self.trials[counts] = Trial(
-                counts=counts,
-                price=self.catalogue.price(counts),
-                placed=self._by_level(plan.placed()),
-                placed_by_greedy=None if greedy is None else self._by_level(greedy.placed()),
-                proven=self._proven(plan),
-                plan=plan,
-                greedy=greedy,
-            )
+        before = self.trials.get(counts)
+        if before is not None and (before.proven or seconds <= 0):
+            return before
+        options, bought = replace(self.options, time_limit=max(seconds, 1e-6)), self.bought(counts)
+        if seconds <= 0:
+            plan = solve_greedy_round(bought.snapshot, options.prefer, watch=self._watch).plan
+        else:
+            known = None if hint is None else _admissible_part(self.cluster_of(bought), hint)
+            plan = solve_round(
+                bought.snapshot, options, self._progress, watch=self._watch, known=known, like=self._last
+            ).plan
+        found = Trial(
+            counts=counts,
+            price=self.catalogue.price(counts),
+            placed=self._by_level(plan.placed()),
+            proven=self._proven(plan),
+            plan=plan,
+        )
+        self.trials[counts] = min(found, before or found, key=lambda trial: trial.worth)
         return self.trials[counts]
 
     def _proven(self, plan: Plan) -> bool:
         placed = {tiers.scheduled(level) for level in self.levels}
         lowest = max((k for k, tier in enumerate(plan.tiers) if tier.name in placed), default=-1)
         return all(tier.proven for tier in plan.tiers[: lowest + 1])
+
+
+def _admissible_part(cluster: Cluster, nodes: Mapping[str, str]) -> Outcome:
+    """Bind pods to the given nodes as far as the filters and their groups allow."""
+    tried = attempt(
+        cluster, [Bind(cluster.pod_index[pod], cluster.node_index[n]) for pod, n in nodes.items()]
+    )
+    if (outcome := tried.outcome()) is not None:
+        return outcome
+    problem = build_problem(cluster)
+    return complete(problem, salvage(problem, tried.moves, {}), {}).outcome
 
 
 def _by_offer(changed: Changed, counts: Counts) -> tuple[tuple[str, ...], ...]:

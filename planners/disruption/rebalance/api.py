@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
-from ....framework.runs.packing import tightest
 from ....models.errors import is_interrupt
 from ....models.plan import Stats
 from ....models.progress import ProgressListener, unwatched
@@ -100,7 +99,10 @@ def rebalance(
     search = MoveSearch(problem, whole, progress, watch, start)
     search.state.offer(rule)  # however early an interrupt comes, the answer is no worse
     try:
-        search.run(_starts(problem, rule, Deadline(start + _START_SHARE * whole.time_limit)))
+        until = Deadline(start + _START_SHARE * whole.time_limit)
+        search.run(
+            [outcome_of(problem, room_made(problem, rule.moves, until))[0]] if wishes.goal == "admit" else []
+        )
     except BaseException as error:
         if not is_interrupt(error):
             raise
@@ -157,16 +159,6 @@ def _rule(round_: MoveRound, problem: Problem, watch: ProgressListener) -> Outco
         better = _valued(problem, plan, options).costs < _valued(problem, Outcome(), options).costs
         return plan if better else Outcome()
     return Outcome()
-
-
-def _starts(problem: Problem, rule: Outcome, until: Deadline) -> Iterator[Outcome]:
-    """Yield plans to begin with."""
-    mobility = problem.mobility
-    assert mobility is not None
-    if mobility.goal == "admit":
-        yield outcome_of(problem, room_made(problem, rule.moves, until))[0]
-    elif mobility.goal != "spread":
-        yield outcome_of(problem, one_at_a_time(problem, tightest, until))[0]
 
 
 def _valued(problem: Problem, outcome: Outcome, options: SolveOptions) -> ObjectiveVector:

@@ -78,9 +78,14 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
 
 def replays(problem: Problem, moves: Sequence[Move]) -> bool:
     """Whether a plan passes the replay."""
+    return not replay_fault(problem, moves)
+
+
+def replay_fault(problem: Problem, moves: Sequence[Move]) -> str:
+    """Return why a plan fails the replay; empty if it passes."""
     mobility = problem.mobility
     assert mobility is not None
-    return not follow(Moving.of(mobility.rules), moves, admit=mobility.admits).fault
+    return follow(Moving.of(mobility.rules), moves, admit=mobility.admits).fault
 
 
 def batches(moves: Sequence[Move]) -> int:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
+from ....framework.runs.packing import tightest
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
@@ -15,7 +16,7 @@ from ....solver.deadline import Deadline
 from .decoding import outcome_of
 from .document import tiers_of
 from .search import MoveSearch
-from .starts import these_emptied
+from .starts import one_at_a_time
 from .value import value_of
 
 if TYPE_CHECKING:
@@ -93,13 +94,12 @@ def _summed(
     """Return the point of a large round, by simple rules and the bound by sums, and its plan."""
     sums, mobility = best.state.sums, capped.mobility
     assert mobility is not None
-    solver = cp_solver()
-    solver.parameters.max_time_in_seconds = seconds / 2
+    solver = cp_solver(seconds / 2)
     held = [(tiers.MOVES, most)]
     plans: list[Sequence[Move]] = [(), *(_beginning(capped, outcome, most) for outcome in known)]
     if sums.free:
         until = Deadline.after(seconds)
-        plans.append(these_emptied(capped, sums.freest(held, solver), until))
+        plans.append(one_at_a_time(capped, tightest, until, only=sums.freest(until, held)))
     found = []
     for moves in plans:
         outcome, end = outcome_of(capped, moves)

@@ -4,37 +4,31 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.tiers import PREFERENCES
 from ....solver.backends.cpsat import cp_solver
-from ....solver.backends.interrupts import run_interruptibly
 from ....solver.deadline import OutOfTime, monotonic
 from ....solver.failures import contained
 from ....solver.search import phases
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.tier_run import TierRun
 from .decoding import outcome_of
-from .packed import packed
-from .starts import largest_first, these_emptied
+from .local_search import FreeingSearch
 from .state import MoveState
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from ortools.sat.python import cp_model
-
     from ....encoders.problem import Problem
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
 
-# Seconds for the bound of a tier by sums, at most; the shares of the time for patterns and for their choice.
+# The most seconds for one solve of the aggregate relaxation, and shares of the remaining time.
 _SUMS_LIMIT: Final = 5.0
-_PATTERN_SHARE: Final = 0.15
-_CHOICE_SHARE: Final = 0.2
-_CHOICE_GAP: Final = 0.002
-# Pod classes up to which node patterns are generated.
-_MOST_PRICED: Final = 400
+_SUMS_SHARE: Final = 0.2
+_LOCAL_SHARE: Final = 0.5
+# Failed node exchanges in a row, for each node, after which local search ends.
+_PATIENCE_PER_NODE: Final = 2
 
 
 def relax(run: TierRun) -> None:
@@ -67,6 +61,7 @@ class MoveSearch:
     ) -> None:
         begin = monotonic() if start is None else start
         self.state = MoveState(problem, options, params, progress, begin, watch)
+        self._bounded: set[tuple[int, ...]] = set()
 
     def run(self, candidates: Iterable[Outcome] = ()) -> None:
         """Improve on some plans until every tier is proven or the time is out."""
@@ -98,64 +93,58 @@ class MoveSearch:
         state = self.state
         if not state.large:
             return
-        yield self._empty_by_sums
-        if len(state.problem.classes) <= _MOST_PRICED:
-            yield self._pack
-        yield self._add_up
+        if state.sums.free and state.problem.classes and state.problem.fits_in_64_bits:
+            yield self._free_nodes
+        yield self._bound_tiers
 
-    def _empty_by_sums(self) -> None:
-        """Empty the nodes that the aggregate relaxation frees."""
-        state, mobility = self.state, self.state.problem.mobility
-        assert mobility is not None
-        if mobility.most is None and tiers.FREE_NODES in state.sums.goals and state.seconds_left > 0:
-            solver = self._solver(min(_SUMS_LIMIT, _CHOICE_SHARE * state.seconds_left))
-            solver.parameters.relative_gap_limit = _CHOICE_GAP
-            moves = largest_first(state.problem, state.sums.freest((), solver), state.deadline)
-            state.offer(*outcome_of(state.problem, moves))
-
-    def _pack(self) -> None:
-        """Sharpen the sums by what fits a node in whole pods, and make a plan of such patterns."""
-        state = self.state
-        packing = state.packing
-        packing.see(state.best_end.node_of.tolist())
-        packing.tighten(state.deadline.fraction(_PATTERN_SHARE))
-        if tiers.FREE_NODES not in state.sums.goals:
+    def _free_nodes(self) -> None:
+        """Run local search from the nodes that the aggregate relaxation frees."""
+        state, problem = self.state, self.state.problem
+        if state.deadline.expired:
             return
-        seconds = _CHOICE_SHARE * state.seconds_left
-        solver = self._solver(seconds, state.options.workers)
-        mobility = state.problem.mobility
-        if mobility is not None and mobility.most is not None:
-            nodes, interrupted = run_interruptibly(lambda: state.sums.freest((), solver), solver.stop_search)
-            state.interrupted |= interrupted
-            plan = these_emptied(state.problem, nodes, state.deadline.fraction(_CHOICE_SHARE))
-            state.offer(*outcome_of(state.problem, plan))
-            return
-        chosen, interrupted = run_interruptibly(lambda: packing.chosen(solver), solver.stop_search)
-        state.interrupted |= interrupted
-        if chosen is not None:
-            state.offer(*outcome_of(state.problem, packed(state.problem, packing, chosen)))
-
-    def _add_up(self) -> None:
-        """Bound each tier by sums over the nodes, given the best plan's values above."""
-        state, held = self.state, list[tuple[str, int]]()
-        for k, tier in enumerate(state.incumbent.valuation.tiers):
-            if state.interrupted:
+        until = state.deadline if state.too_large else state.deadline.fraction(_LOCAL_SHARE)
+        search = FreeingSearch(problem, state.sums, state.options.seed, until.fraction(0.3))
+        selection, patience = search.selection, _PATIENCE_PER_NODE * problem.cluster.n_nodes
+        selection.improve(patience // 8, until.fraction(0.2))
+        while True:
+            start, offered = monotonic(), selection.cost
+            state.offer(*outcome_of(problem, search.plan(state.deadline)))
+            self._bound_tiers()
+            if all(
+                state.closed(t.name) for t in state.incumbent.valuation.tiers if t.name in state.sums.goals
+            ):
                 return
-            solver = self._solver(min(_SUMS_LIMIT, state.seconds_left))
-            bound = self._bound(tier.name, held, solver)
-            if bound is not None:
-                state.incumbent.tell(tier.name, bound, state.incumbent.valuation.costs[:k])
+            rest = until.reserving(1.2 * (monotonic() - start))
+            if rest.expired:
+                return
+            selection.improve(patience, rest.fraction(0.3))
+            selection.improve(patience, rest.fraction(0.6), displace=True)
+            selection.improve(patience, rest)
+            while (
+                selection.cost == offered
+                and state.too_large
+                and not rest.expired
+                and selection.closable.any()
+            ):
+                patience *= 2
+                selection.improve(patience, rest, displace=True)
+            if selection.cost == offered:
+                return
+
+    def _bound_tiers(self) -> None:
+        """Bound each tier by the aggregate relaxation, given the incumbent's values of the tiers above."""
+        state, value = self.state, self.state.incumbent.valuation
+        for k, tier in enumerate(value.tiers):
+            if value.costs[:k] in self._bounded:
+                continue
+            held = [(above.name, above.value) for above in value.tiers[:k]]
+            solver = cp_solver(
+                min(max(_SUMS_SHARE * state.seconds_left, 1.0), _SUMS_LIMIT), seed=state.options.seed
+            )
+            if (bound := state.sums.bound(tier.name, held, solver)) is not None:
+                self._bounded.add(value.costs[:k])
+                state.incumbent.tell(tier.name, bound, value.costs[:k])
                 state.report(tier.name, tier.value, bound)
-            held.append((tier.name, tier.value))
-
-    def _bound(self, name: str, held: list[tuple[str, int]], solver: cp_model.CpSolver) -> int | None:
-        sums = self.state.sums
-        bound, interrupted = run_interruptibly(lambda: sums.bound(name, held, solver), solver.stop_search)
-        self.state.interrupted |= interrupted
-        return bound
-
-    def _solver(self, seconds: float, workers: int = 1) -> cp_model.CpSolver:
-        return cp_solver(max(seconds, 0.1), workers=workers, seed=self.state.options.seed)
 
     def _solve(self, names: list[str], k: int) -> int:
         """Search the tiers from the k-th on that go together; return how many are settled."""

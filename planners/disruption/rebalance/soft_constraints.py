@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections import deque
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.state.moves import Bind
-from ....framework.vocabulary import names
 from ....solver.deadline import NEVER
 from ....solver.plans.apply import apply_moves
+from ....solver.polish.candidate import refused
+from ....solver.polish.relocation import SOFT_PLUGINS
 from .decoding import outcome_of, replays
 from .value import free_nodes, value_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from ....encoders.mobility import Mobility
     from ....encoders.problem import Problem
@@ -24,13 +24,6 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import Outcome
 
-_SOFT: Final = (
-    names.INTER_POD_AFFINITY,
-    names.POD_TOPOLOGY_SPREAD,
-    names.NODE_AFFINITY,
-    names.TAINT_TOLERATION,
-)
-_MOST_REPLAYS: Final = 32
 _SMALL: Final = 50  # pods up to which the pass ignores the deadline
 
 
@@ -42,21 +35,19 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, until
         until = NEVER
     end = outcome_of(problem, outcome.moves)[1]
     costs = value_of(problem.cluster, mobility, outcome, end, prefer).costs
-    # A target that is valid in the end may not be valid at its step. Bisect to keep the ones that are.
-    chunks = deque([list(_better_targets(mobility, outcome, end, until.fraction(0.5)))])
-    for _ in range(_MOST_REPLAYS):
-        if not chunks or not chunks[0] or until.expired:
-            break
-        chunk = chunks.popleft()
-        changed = {bind.pod: bind for bind in chunk}
+
+    def retarget(binds: Sequence[Bind]) -> bool:
+        nonlocal outcome
+        changed = {bind.pod: bind for bind in binds}
         moves = [changed.get(move.pod, move) if isinstance(move, Bind) else move for move in outcome.moves]
-        if replays(problem, moves):
-            candidate, end = outcome_of(problem, moves)
-            if value_of(problem.cluster, mobility, candidate, end, prefer).costs == costs:
-                outcome = candidate
-                continue
-        if half := len(chunk) // 2:
-            chunks += chunk[:half], chunk[half:]
+        if not replays(problem, moves):  # a target that is valid in the end may not be valid at its step
+            return False
+        candidate, end = outcome_of(problem, moves)
+        if same := value_of(problem.cluster, mobility, candidate, end, prefer).costs == costs:
+            outcome = candidate
+        return same
+
+    refused(list(_better_targets(mobility, outcome, end, until.fraction(0.5))), retarget, until)
     return outcome
 
 
@@ -76,7 +67,7 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, until: Dea
         nodes = framework.bindable(end, pod)
         nodes = np.append(current, nodes[allowed[nodes] & ~np.isin(nodes, (current, homes.get(pod, -1)))])
         scores = framework.score(end, pod, nodes)
-        soft = [scores[name] for name in _SOFT if name in scores] if isinstance(scores, dict) else []
+        soft = [scores[name] for name in SOFT_PLUGINS if name in scores] if isinstance(scores, dict) else []
         best = int(nodes[np.sum(soft, axis=0).argmax()])
         if best == current:
             held = end.claims.allocations if end.claims else {}

@@ -1,4 +1,4 @@
-"""Plans of moves by simple rules: what users have today, and where the search begins."""
+"""Greedy moves through the scheduler's filters: the baseline, and steps for the other searches."""
 
 from __future__ import annotations
 
@@ -8,11 +8,9 @@ import numpy as np
 
 from ....framework.dra.index import device_index
 from ....framework.moves.placement import place_replacements
-from ....framework.rules.spread import hard_constraints
-from ....framework.runs.packing import choose_node, first, tightest
+from ....framework.runs.packing import choose_node, first
 from ....framework.state.moves import Bind, Leave, Mark
-from ....solver.local.construction import usable_capacity_lost
-from ....solver.plans.apply import apply_moves
+from ....solver.deadline import NEVER
 from .value import free_nodes
 
 if TYPE_CHECKING:
@@ -22,39 +20,42 @@ if TYPE_CHECKING:
     from ....framework.runs.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.vocabulary.arrays import Bools
     from ....solver.deadline import Deadline
 
 
 def one_at_a_time(
-    problem: Problem, choose: NodeChoice = first, until: Deadline | None = None, begin: Sequence[Move] = ()
+    problem: Problem,
+    choose: NodeChoice = first,
+    until: Deadline = NEVER,
+    only: Sequence[int] | None = None,
 ) -> tuple[Move, ...]:
-    """Empty one node after the other, the one first whose pods are least, if all its pods go elsewhere.
+    """Empty nodes one by one, the least loaded first, as Karpenter's single-node consolidation does.
 
-    It is how Karpenter consolidates by single nodes: a node is emptied whole or left alone, none that was
-    emptied takes a pod again, and pods go to the first node that takes them. With prices the load is looked
-    at by price. No pod moves twice, so a node that took one stays.
+    A node is emptied completely or left alone. No pod moves twice, so a node that receives one stays.
 
     Parameters
     ----------
-    begin : sequence of Move
-        What is done first: pods that wait are bound.
+    only : sequence of int, optional
+        The nodes to empty. All other nodes may receive pods.
     """
     mobility = problem.mobility
     assert mobility is not None
     state = problem.state.copy()
-    apply_moves(problem.cluster, state, begin)
-    moves = list(begin)
+    moves: list[Move] = []
     open_nodes = ~free_nodes(problem.cluster, mobility, state)
-    taken = {step.node for step in begin if isinstance(step, Bind)}
+    taken: set[int] = set()
+    if only is not None:
+        open_nodes = ~np.isin(np.arange(len(open_nodes)), only)
+        taken.update(np.flatnonzero(open_nodes).tolist())
     most = mobility.limit
     for node, pods in candidates(problem):
-        if until is not None and until.expired:
+        if until.expired:
             break
-        if node in taken or len(pods) > most or mobility.at_floor(node, open_nodes):
+        if node in taken or len(pods) > most or (only is None and mobility.at_floor(node, open_nodes)):
             continue
         open_nodes[node] = False
-        state, steps = _try_moving(problem, state, pods, open_nodes, choose)
+        state, steps = try_moving(problem, state, pods, open_nodes, choose)
         if steps is None:
             open_nodes[node] = True
             continue
@@ -64,72 +65,7 @@ def one_at_a_time(
     return tuple(moves)
 
 
-def these_emptied(problem: Problem, nodes: Sequence[int], until: Deadline) -> tuple[Move, ...]:
-    """Empty some nodes, the least loaded first, into all others, where there is least room left.
-
-    A node of which some pod finds no place is left alone.
-    """
-    mobility = problem.mobility
-    assert mobility is not None
-    state = problem.state.copy()
-    moves: list[Move] = []
-    open_nodes = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
-    open_nodes[list(nodes)] = False
-    wanted = frozenset(nodes)
-    most = mobility.limit
-    for node, pods in candidates(problem):
-        if until.expired:
-            break
-        if node not in wanted or len(pods) > most:
-            continue
-        state, steps = _try_moving(problem, state, pods, open_nodes, tightest)
-        if steps is not None:
-            moves += steps
-            most -= len(pods)
-    return tuple(moves)
-
-
-def largest_first(problem: Problem, nodes: Sequence[int], until: Deadline) -> tuple[Move, ...]:
-    """Empty a set of nodes together, moving the most constrained and the largest pods first.
-
-    If a pod finds no target, its node stays in use and takes other pods.
-    """
-    mobility, cluster = problem.mobility, problem.cluster
-    assert mobility is not None
-    state, home = problem.state.copy(), problem.state.node_of
-    in_use = np.ones(cluster.n_nodes, dtype=np.bool_)
-    in_use[list(nodes)] = False
-    cohorts: dict[int, list[int]] = {}
-    for pod, successor in mobility.successors.items():
-        cohorts.setdefault(mobility.rules.cohort.get(successor, successor), []).append(pod)
-    usage = np.column_stack((cluster.usage, np.ones(len(cluster.pods)))).astype(float)
-    left = usage[[pod for pod in mobility.successors if not in_use[home[pod]]]].sum(axis=0)
-    sizes = (usage[:, :-1] / np.maximum(left[:-1], 1)).sum(axis=1)
-
-    def choose(state: State, pod: int, targets: Ints) -> int:
-        if cluster.pods[pod].pod.spec.resource_claims:
-            return tightest(state, pod, targets)
-        free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
-        return int(targets[usable_capacity_lost(free[:, targets].astype(float), usage[pod], left).argmin()])
-
-    moves: list[Move] = []
-    for cohort in sorted(
-        cohorts.values(), key=lambda c: (not hard_constraints(cluster, c[0]), -sizes[c].sum())
-    ):
-        if until.expired:
-            break
-        if not (leaving := [pod for pod in cohort if not in_use[home[pod]]]):
-            continue
-        state, steps = _try_moving(problem, state, leaving, in_use, choose)
-        if steps is None and leaving != cohort:
-            state, steps = _try_moving(problem, state, cohort, in_use, choose)
-        in_use[home[leaving]] = steps is None
-        moves += steps or ()
-        left -= usage[leaving].sum(axis=0)
-    return tuple(moves)
-
-
-def _try_moving(
+def try_moving(
     problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> tuple[State, list[Move] | None]:
     """Move all of these pods or none; return the state afterwards, which may be the same object."""

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from ....framework.measures.preferences import most_points
 from ....models import tiers
 from ....solver.deadline import Deadline
+from ....solver.failures import contained
 from ....solver.plans.objective import end_state
 from ....solver.plans.outcome import Outcome
 from ....solver.search.incumbent import Incumbent
 from ....solver.search.state import Decoded, SearchState, decisions
-from .decoding import decode, replays
-from .packing import Packing
+from .decoding import decode, replay_fault
 from .sums import MoveSums
 from .value import value_of, waiting_levels
 
@@ -42,20 +42,10 @@ class MoveState(SearchState):
         """Sums over the nodes."""
         return MoveSums(self.problem)
 
-    @cached_property
-    def packing(self) -> Packing:
-        """Patterns of whole pods."""
-        return Packing(self.problem, self.sums)
-
     @property
     def too_large(self) -> bool:
         """Whether a model of all nodes would cost more time and memory than it can repay."""
         return self.decisions > self.params.most_modelled // 2
-
-    @property
-    def best_end(self) -> State:
-        """The state in which the best plan ends."""
-        return end_state(self.problem.cluster, self.incumbent.best)
 
     def trivial_bound(self, name: str) -> int:
         """Return the end of a tier's range: what holds of every plan."""
@@ -81,7 +71,10 @@ class MoveState(SearchState):
         end = end_state(self.problem.cluster, outcome) if end is None else end
         value = self._value(outcome, end)
         if value.guarded and value.costs < self.incumbent.valuation.costs:
-            value = replace(value, guarded=replays(self.problem, outcome.moves))
+            if fault := replay_fault(self.problem, outcome.moves):
+                with contained():
+                    raise RuntimeError(f"a candidate plan failed its replay: {fault}")
+            value = replace(value, guarded=not fault)
             self.incumbent.offer(outcome, value)
         return value
 

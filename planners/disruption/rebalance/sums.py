@@ -1,25 +1,16 @@
-"""Bounds from sums over nodes, without a variable for every class and node.
+"""The aggregate relaxation of rebalancing and consolidation, without a variable per class and node.
 
-Free nodes. Whoever may move stands in the end on a node that is not free, so for each resource r, the pod
-slots, and each set S of nodes that some class cannot leave:
+Free nodes. For each resource r and each set S of nodes to which some pods are confined:
 
-    Σ_{n in S} room_r(n)·(1 − free[n]) >= Σ over the pods that cannot leave S of what one takes at least
+    Σ_{n in S} room_r(n)·(1 − free[n]) >= the least demand of those pods
 
-room_r(n) being what is free on n once all that may move have left; a node that is over-committed offers what
-they take there now. With a limit on moves, Σ pods that may move on n·free[n] <= most.
+where room_r(n) is the free capacity of n once all movable pods have left. Further rows count whole pods,
+devices, volumes and pods that exclude each other. Freeing a node moves all its pods. The goal `pack` uses the
+same rows for the nodes without a fixed pod.
 
-Admitted pods. What moves keeps what it takes, at least, so with A_c pods admitted of class c:
+Admission. Admitted pods fit in the total free capacity, and those beyond what fits now need moves.
 
-    Σ_c request_r(c)·A_c <= Σ_n max(free_r(n), 0) + Σ over the pods that may move of what one may gain by it
-
-and more pods than have room now need moves (`_moves_of_admission`).
-
-Nodes in use (`pack`). The same with used[n] in place of 1 − free[n], over the nodes without a pod that stays.
-
-Even loads (`spread`). Not by rows: `evenness`.
-
-Every row is a sum of rows of the model node by node (`encoders.capacity`, `encoders.moves`), so what is
-proven here holds of every plan.
+The goal `spread` is bounded by `evenness`.
 """
 
 from __future__ import annotations
@@ -32,29 +23,43 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
-from ....encoders.move_rules import add_floors
 from ....encoders.moves import leavers_of, waiting
 from ....encoders.terms import Goal, Terms
+from ....framework.rules.spread import hard_constraints
 from ....framework.vocabulary import names
 from ....models import tiers
-from ....solver.backends import cpsat
+from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.capacities import capacities_of
+from ....solver.bounds.lp_relaxation import point
 from ....solver.bounds.sums import Sums
+from ....solver.plans.topology import HOSTNAME
+from ...packing.exclusion import exclusive_classes
 from .evenness import least_squares
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Mapping
 
     from ....encoders.problem import PodClass, Problem
     from ....framework.vocabulary.arrays import Bools, Ints
-    from .patterns import NodeType, Prices
+    from ....solver.deadline import Deadline
 
 #: Sets of nodes that classes cannot leave, at most: all nodes, and those of most pods.
 _MOST_SETS: Final = 40
+# Rounded rows for each dimension.
+_ROUNDINGS: Final = 3
+# Moves that the most expensive node is worth in `relaxed`.
+_GAIN_WEIGHT: Final = 10**6
 
 
 class MoveSums(Sums):
-    """The sums of one problem.
+    """The aggregate relaxation of one problem.
+
+    Parameters
+    ----------
+    copies : mapping, optional
+        Empty nodes that stand for a number of equal nodes. Their `free` variable counts the unused ones.
+    pending : bool
+        Whether to admit only plans that place every pending pod that has a feasible node.
 
     Attributes
     ----------
@@ -64,9 +69,14 @@ class MoveSums(Sums):
         Node -> whether it is free; for goals of nodes.
     """
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(
+        self, problem: Problem, copies: Mapping[int, int] | None = None, *, pending: bool = False
+    ) -> None:
         assert problem.mobility is not None
         self._problem, self._mobility = problem, problem.mobility
+        self._pending, self._copies = pending, np.ones(problem.cluster.n_nodes, dtype=object)
+        for node, count in (copies or {}).items():
+            self._copies[node] = count
         self.model = cp_model.CpModel()
         self.goals: dict[str, Goal] = {}
         self.free: dict[int, cp_model.IntVar] = {}
@@ -95,46 +105,29 @@ class MoveSums(Sums):
     def _least_squares(self) -> list[int]:
         return least_squares(self._problem, self._mobility.limit)
 
-    def least(self, cls: PodClass) -> Ints:
-        """What one pod of a class takes at least, staying or moved: resources, then its slot; (R + 1,)."""
-        found = self._least(cls, cls.request)
-        for v in leavers_of(self._problem).get(cls.index, ()):
-            found = np.minimum(found, self._least(cls, v.usage))
-        return found
+    def freest(
+        self, deadline: Deadline, held: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
+    ) -> list[int]:
+        """Return the nodes that the linear relaxation frees completely."""
+        return [node for node, value in self.relaxed(deadline, held, keep).items() if value >= 1]
 
-    def add_prices(self, types: Sequence[NodeType], prices: Prices, due: Ints) -> None:
-        """Add the row that what is placed is worth no more than what the nodes may hold."""
-        worth = sum(p * int(d) for p, d in zip(prices.of_class, due, strict=True))
-        amounts: list[int] = []
-        variables: list[cp_model.IntVar] = []
-        uppers: list[int] = []
-        total = 0
-        for kind, most in zip(types, prices.most, strict=True):
-            total += most * len(kind.nodes)
-            for node in kind.nodes:
-                if node in self.free:
-                    amounts.append(most)
-                    variables.append(self.free[node])
-                    uppers.append(1)
-        for index, (variable, most) in self._admitted.items():
-            if prices.of_class[index]:
-                amounts.append(prices.of_class[index])
-                variables.append(variable)
-                uppers.append(most)
-        add_at_most(self.model, amounts, variables, uppers, total - worth)
-
-    def freest(self, held: Sequence[tuple[str, int]], solver: cp_model.CpSolver) -> list[int]:
-        """Return the nodes that are free where the first tier is best by the sums; none out of time."""
-        goal = self.goals.get(tiers.PRICE) or self.goals[tiers.FREE_NODES]
-        model = self.model.clone()
+    def relaxed(
+        self, deadline: Deadline, held: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
+    ) -> dict[int, float]:
+        """Solve the linear relaxation for the first tier and then the moves; return the values of `free`."""
+        model = self._guide.clone()
         self.hold(held, model)
-        cost, moves = Terms().extend(goal.terms, 1 if goal.sense == "min" else -1), self.goals[tiers.MOVES]
-        if goal.high * (moves.high + 1) < 2**53:
-            cost = Terms().extend(cost, moves.high + 1).extend(moves.terms)
-        model.minimize(cost.expression())
-        if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
-            return []
-        return [node for node, literal in self.free.items() if solver.boolean_value(literal)]
+        rows, goal = (
+            rows_of(model),
+            self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES],
+        )
+        rows.high[[self.free[node].index for node in keep]] = 0
+        cost, moves = np.zeros_like(rows.low), self.goals[tiers.MOVES].terms
+        gains = np.abs(goal.terms.coefficients)
+        cost[[v.index for v in goal.terms.variables]] = -_GAIN_WEIGHT * (gains / gains.max(initial=1))
+        cost[[v.index for v in moves.variables]] += np.array(moves.coefficients, dtype=np.int64)
+        values = point(rows, cost, max(deadline.remaining, 1.0))
+        return {} if values is None else {n: round(values[v.index], 6) for n, v in self.free.items()}
 
     # -- free nodes --
 
@@ -156,49 +149,67 @@ class MoveSums(Sums):
         for v in problem.victims:
             here[v.node] += v.size
         for node in np.flatnonzero(~kept).tolist():
-            self.free[node] = self.model.new_bool_var(f"free[{node}]")
-        add_floors(self.model, mobility, self.free)
+            self.free[node] = self.model.new_int_var(0, self._copies[node], f"free[{node}]")
+        for nodes, most in mobility.floors:
+            extra = sum(self._copies[n] - 1 for n in nodes)
+            self.model.add(sum(self.free.get(n, 0) for n in nodes) <= max(most + extra, 0))
         for limit in mobility.retry_limits:
             homes = problem.state.node_of[limit.pods].tolist()
             self.model.add(sum(self.free[n] for n in homes if n in self.free) <= limit.retries)
         for quota in mobility.rules.allowances.quotas:
             added = ((int(problem.state.node_of[i]), amount) for i, amount in quota.growth.items())
             self.model.add(sum(amount * self.free[n] for n, amount in added if n in self.free) <= quota.free)
-        room = self.room
-        for inside, load in self._sets():
-            for free, taken in zip(room, load, strict=True):
-                self._row(inside, free, taken)
-        self._add_counted_capacities()
+        self._add_sets(self.model, self._loads(within_domains=False))
+        for supply, taken, _ in self._counted_capacities():
+            self._row(self.model, supply > 0, supply, taken)
+        self._add_conflicts()
         gone, count, paid = Terms(), Terms(), Terms()
         for node, literal in self.free.items():
             gone.add(literal, 1, int(here[node]))
-            count.add(literal, 1)
+            count.add(literal, self._copies[node])
             if mobility.prices is not None:
-                paid.add(literal, 1, -int(mobility.prices[node]))
+                paid.add(literal, self._copies[node], -int(mobility.prices[node]))
         if mobility.most is not None:
             self.model.add(gone.expression() <= mobility.most)
         if mobility.prices is not None:
-            paid.constant = int(mobility.prices.sum())
+            paid.constant = int(mobility.prices @ self._copies)
             self.goals[tiers.PRICE] = Goal(tiers.PRICE, "min", paid, paid.low, paid.high)
         self.goals[tiers.FREE_NODES] = Goal(tiers.FREE_NODES, "max", count, 0, count.high)
         self.goals[tiers.MOVES] = Goal(tiers.MOVES, "min", gone, 0, gone.high)
 
-    def _add_counted_capacities(self) -> None:
-        """Add a row for each dimension of `capacities_of`, which include devices and attached volumes."""
+    def _counted_capacities(self) -> Iterator[tuple[Ints, int, Ints]]:
+        """Yield the supply by node, the demand of all running pods, and the demand of one pod by class.
+
+        Each dimension of `capacities_of` comes as it is, and in whole multiples of the requests for which
+        rounding down leaves the least slack.
+        """
         problem = self._problem
         if not problem.fits_in_64_bits:
             return
-        capacities = capacities_of(problem)
-        room, taken = (
-            np.maximum(capacities.free, 0).T.astype(object),
-            np.zeros(len(capacities.free), dtype=object),
-        )
-        for index, victims in leavers_of(problem).items():
-            for v in victims:
-                room[v.node] += capacities.release[v.index] * v.size
-                taken += np.minimum(capacities.release[v.index], capacities.demand[index]) * v.size
-        for amounts, total in zip(room.T, taken, strict=True):
-            self._row(amounts > 0, amounts, total)
+        capacities, victims = capacities_of(problem), problem.victims
+        class_of = {v.index: index for index, each in leavers_of(problem).items() for v in each}
+        sizes = np.array([v.size for v in victims], dtype=np.int64)
+        pending = np.array([waiting(problem, cls) for cls in problem.classes], dtype=np.int64)
+        supplies = np.maximum(capacities.free, 0).T
+        np.add.at(supplies, [v.node for v in victims], capacities.release * sizes[:, None])
+        usages = np.minimum(capacities.release, capacities.demand[[class_of[v.index] for v in victims]])
+        for supply, usage, demand in zip(supplies.T, usages.T, capacities.demand.T, strict=True):
+            load = {
+                unit: (usage // unit @ sizes + demand // unit @ pending) / max((supply // unit).sum(), 1)
+                for unit in np.unique(demand[demand > 0]).tolist()
+            }
+            for unit in {1, *sorted(load, key=load.__getitem__)[-_ROUNDINGS:]}:
+                yield supply // unit, int(usage // unit @ sizes), demand // unit
+
+    def _add_conflicts(self) -> None:
+        """Add that pods which exclude each other from a node need as many nodes as they have now."""
+        problem, units, leavers = self._problem, self._problem.cluster.unit_of, leavers_of(self._problem)
+        for classes, members, keyed in exclusive_classes(problem):
+            homes = {v.node for cls in classes for v in leavers.get(cls.index, ()) if members[units[v.pod]]}
+            inside = np.logical_or.reduce([cls.mask for cls in classes])
+            inside[list(homes)] = True
+            if keyed[inside].all():
+                self._row(self.model, inside, inside.astype(np.int64), len(homes))
 
     @cached_property
     def room(self) -> Ints:
@@ -211,29 +222,41 @@ class MoveSums(Sums):
             room[-1, v.node] += v.size
         return room
 
-    def _sets(self) -> list[tuple[Bools, Ints]]:
-        """Sets of nodes with what the pods that cannot leave them take at least; (R + 1,) each."""
-        problem = self._problem
-        n_nodes = problem.cluster.n_nodes
-        reach: dict[bytes, Bools] = {}
-        loads: dict[bytes, Ints] = {}
-        nothing: Ints = np.zeros(len(problem.cluster.resources) + 1, dtype=object)
-        for index, victims in leavers_of(problem).items():
-            cls = problem.classes[index]
-            inside = cls.mask.copy()
+    @cached_property
+    def _guide(self) -> cp_model.CpModel:
+        """The model if pods with topology spread stay in their domains: more realistic, but no bound."""
+        model = self.model.clone()
+        self._add_sets(model, self._loads(within_domains=True))
+        return model
+
+    def _loads(self, *, within_domains: bool) -> Iterator[tuple[Bools, Ints]]:
+        """Yield the nodes that some pods can end on, and the least that these pods take; (R + 1,)."""
+        problem, cluster = self._problem, self._problem.cluster
+        for cls in problem.classes:
+            victims, inside = leavers_of(problem).get(cls.index, ()), cls.mask.copy()
             inside[[v.node for v in victims]] = True
-            key = np.packbits(inside).tobytes()
-            reach[key] = inside
-            taken = sum((self._least(cls, v.usage) * v.size for v in victims), nothing)
-            loads[key] = loads.get(key, nothing) + taken
-        every = np.ones(n_nodes, dtype=np.bool_)
-        reach.setdefault(np.packbits(every).tobytes(), every)
-        chosen = sorted(reach, key=lambda key: (not reach[key].all(), -int(loads.get(key, nothing)[-1])))
-        found = []
-        for inside in (reach[key] for key in chosen[:_MOST_SETS]):
-            within = [loads[key] for key in loads if not (reach[key] & ~inside).any()]
-            found.append((inside, sum(within, nothing)))
-        return found
+            keys = [c.topology_key for c in hard_constraints(cluster, cls.pod) if c.topology_key != HOSTNAME]
+            ids = cluster.domains(keys[0]).ids if keys and within_domains else None
+            for v in victims:
+                yield (
+                    inside if ids is None else inside & (ids == ids[v.node]),
+                    self._least(cls, v.usage) * v.size,
+                )
+            if self._pending and cls.mask.any():
+                yield inside, self._least(cls, cls.request) * waiting(problem, cls)
+
+    def _add_sets(self, model: cp_model.CpModel, loads: Iterable[tuple[Bools, Ints]]) -> None:
+        """Add the capacity rows of all nodes, and of the node sets to which most pods are confined."""
+        totals = {b"\x01" * len(self._copies): np.zeros(len(self.room), dtype=object)}
+        for inside, load in loads:
+            totals[inside.tobytes()] = totals.get(inside.tobytes(), 0) + load
+        masks = np.array([np.frombuffer(key, dtype=np.bool_) for key in totals])
+        amounts = np.array(list(totals.values()))
+        for inside in (masks[0], *masks[1:][np.argsort(-amounts[1:, -1], kind="stable")[:_MOST_SETS]]):
+            for room, taken in zip(
+                self.room, amounts[~(masks & ~inside).any(axis=1)].sum(axis=0), strict=True
+            ):
+                self._row(model, inside, room, taken)
 
     def _least(self, cls: PodClass, usage: Ints) -> Ints:
         """What one pod takes at least, staying or moved; (R + 1,)."""
@@ -244,12 +267,12 @@ class MoveSums(Sums):
             asked[list(cls.served)] = 0
         return np.append(np.minimum(asked, usage).astype(object), int(held))
 
-    def _row(self, inside: Bools, room: Ints, taken: int) -> None:
+    def _row(self, model: cp_model.CpModel, inside: Bools, room: Ints, taken: int) -> None:
         """Add the row of one resource: what is not free holds what cannot leave."""
-        literals = [self.free[n] for n in np.flatnonzero(inside).tolist() if n in self.free]
-        amounts = [int(room[n]) for n in np.flatnonzero(inside).tolist() if n in self.free]
-        spare = int(room[inside].sum()) - int(taken)
-        add_at_most(self.model, amounts, literals, [1] * len(literals), spare)
+        nodes = [n for n in np.flatnonzero(inside & (room > 0)).tolist() if n in self.free]
+        spare = int(room[inside] @ self._copies[inside]) - int(taken)
+        variables = [self.free[n] for n in nodes]
+        add_at_most(model, [int(room[n]) for n in nodes], variables, self._copies[nodes].tolist(), spare)
 
     # -- admitted pods --
 
@@ -276,6 +299,11 @@ class MoveSums(Sums):
                 [variable for variable, _, _ in pairs],
                 [most for _, most, _ in pairs],
                 int(most_free),
+            )
+        variables, uppers = [v for v, _ in admitted.values()], [most for _, most in admitted.values()]
+        for supply, taken, demand in self._counted_capacities():
+            add_at_most(
+                self.model, demand[list(admitted)].tolist(), variables, uppers, int(supply.sum()) - taken
             )
         self._moves_of_admission()
         for level in problem.levels:

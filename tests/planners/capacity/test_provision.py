@@ -15,11 +15,12 @@ from kubestow.models.inputs.purchases import MILLION
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision
-from kubestow.planners.capacity.provision.plain import is_plain
+from kubestow.planners.capacity.provision.order import Limits
+from kubestow.planners.capacity.provision.packing import pack
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.trial import Market
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.replay import replay
 
 ONE = pod("p").label(app="x").req(cpu="1")
@@ -193,10 +194,10 @@ def test_no_purchase_is_better_by_any_plan_of_many(seed):
 
 
 # some that are bought by sums, and more of them in a sweep; 74 has a gang with too few pods
-LARGE = (1, 5, 8, *range(74, 74 + few_or_all(1, 160)))
+UNMODELLED = (1, 5, 8, *range(74, 74 + few_or_all(1, 160)))
 
 
-@pytest.mark.parametrize("seed", LARGE)
+@pytest.mark.parametrize("seed", UNMODELLED)
 def test_a_round_that_is_too_large_for_one_model_is_bought_by_sums(seed, monkeypatch):
     """No value is beyond the best of any plan, no bound either, and no order is better than what is found."""
     monkeypatch.setattr(search_module, "_LARGEST_MASTER", -1)
@@ -209,7 +210,7 @@ def test_a_round_that_is_too_large_for_one_model_is_bought_by_sums(seed, monkeyp
     found, market = searched(round_)
     assert found.best.worth >= best
     assert no_bound_beyond(found.bounds, market, best)
-    assert all(trial.greedy is not None for trial in found.heuristics.values())
+    assert all(trial.plan.scheduler == "greedy" for trial in found.heuristics.values())
     assert all(trial.worth >= found.best.worth for trial in market.trials.values())
     replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
 
@@ -229,12 +230,11 @@ def no_bound_beyond(bounds, market, best):
 def orders(market, budget, expander, monkeypatch):
     """Return an order in numbers, and the one with every filter."""
     samples, least = sample(market), search_module.least_of(market, budget)
-    assert is_plain(samples)
     estimator = estimate_module.Estimator(market, samples, least, budget)
-    in_numbers = estimator.order(expander, NEVER)
-    monkeypatch.setattr(estimate_module, "is_plain", lambda samples: False)
+    filtered = estimator.order(expander)
+    monkeypatch.setattr(estimate_module, "ONE_BY_ONE", 0)
     estimator = estimate_module.Estimator(market, samples, least, budget)
-    return in_numbers, estimator.order(expander, NEVER)
+    return estimator.order(expander), filtered
 
 
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
@@ -268,12 +268,29 @@ def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
     assert answer.purchase.price == pytest.approx(13 * 1.7)
 
 
-@pytest.mark.parametrize("seed", range(few_or_all(6, 80)))
-def test_starting_from_the_relaxation_finds_the_exhaustive_optimum(seed, monkeypatch):
-    monkeypatch.setattr(search_module, "ONE_BY_ONE", 0)
-    monkeypatch.setattr(search_module, "is_plain", lambda samples: False)
-    round_ = tiny_purchase(seed)
-    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
-    if (best := best_worth(round_)) is None:
-        pytest.skip("the minimum of a group cannot be bought")
-    assert search(market, round_.budget, Deadline.after(600), lambda words: None).best.worth == best
+@pytest.mark.parametrize("min_domains, placed", [(3, 2), (1, 3)])
+def test_the_bound_knows_zones_that_cannot_grow(min_domains, placed, monkeypatch):
+    monkeypatch.setattr(search_module, "_LARGEST_MASTER", -1)
+    found = answer(
+        cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
+    )
+    assert (found.status, found.purchase.scheduled, found.purchase.price) == ("OPTIMAL", placed, 1)
+
+
+def test_counters_know_anti_affinity(monkeypatch):
+    snapshot = cluster(HALF.anti("hostname", {"app": "x"}).times(3))
+    market = Market(snapshot, groups(SMALL, LARGE), OPTIONS, changed_by)
+    assert orders(market, None, "price", monkeypatch) == ((3, 0), (3, 0))
+
+
+def test_the_autoscaler_comparison_needs_no_time():
+    market = Market(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, changed_by)
+    found = search(market, None, Deadline.after(0), lambda words: None)
+    assert [trial.placed for trial in found.heuristics.values()] == [(104,), (104,)]
+
+
+def test_local_search_exchanges_nodes_for_cheaper_ones():
+    market = Market(cluster(ONE.times(5)), groups(SMALL, LARGE), OPTIONS, changed_by)
+    counts, nodes = pack(market, Limits(market.catalogue, None), (4, 0), (4, 2), None, 600)
+    assert (counts, len(nodes)) == ((1, 1), 5)
+    assert set(nodes.values()) == {name for names in market.names(counts) for name in names}

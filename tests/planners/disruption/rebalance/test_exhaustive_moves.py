@@ -9,7 +9,6 @@ from support.sweeps import few_or_all
 from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.front import front
-from kubestow.planners.disruption.rebalance.packing import Packing
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.disruption.rebalance.sums import MoveSums
@@ -93,11 +92,11 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
 @pytest.mark.parametrize(
     "goal, seed",
     [
-        *((goal, seed) for goal in ("admit", "free-nodes") for seed in range(20, 32)),
+        *((goal, seed) for goal in ("admit", "free-nodes") for seed in range(20, few_or_all(32, 150))),
         *((goal, seed) for goal in ("pack", "spread") for seed in range(few_or_all(6, 200))),
     ],
 )
-def test_sums_and_patterns_bound_every_plan(goal, seed):
+def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     """The bounds of large rounds, each given the best values of the tiers above."""
     snapshot, wishes = drawn(seed, goal)
     found = move_round(snapshot, wishes)
@@ -107,9 +106,6 @@ def test_sums_and_patterns_bound_every_plan(goal, seed):
     best = search.state.incumbent
     assert best.valuation.costs == exhaustive(snapshot, wishes)
     sums = MoveSums(problem)
-    packing = Packing(problem, sums)
-    packing.see(search.state.best_end.node_of.tolist())
-    assert packing.tighten(Deadline.after(60))
     held, told = [], []
     for tier in best.valuation.tiers:
         bound = sums.bound(tier.name, held, cp_model.CpSolver())

@@ -1,0 +1,212 @@
+"""Choose the nodes to use: close some, open cheaper ones, and repair the placement."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...framework.rules.spread import hard_constraints
+from ...solver.local.items import OUT
+from ...solver.work import MOVE, charge
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...solver.bounds.safe_bounds import Floats
+    from ...solver.deadline import Deadline
+    from .placement import Placement
+
+# Repair steps without a gain, and the draws of an exchange that count as much as one failed repair.
+_PATIENCE: Final = 40
+_DRAWS: Final = 30
+# A repair that fails during construction costs a node.
+_CONSTRUCTION_PATIENCE: Final = 200
+# Node sets whose total capacity is checked before an exchange is tried.
+_MOST_SETS: Final = 40
+
+
+class NodeSelection:
+    """Minimises the price of the open nodes, and then the moves.
+
+    Parameters
+    ----------
+    kept : bool[N]
+        Nodes that stay open.
+    within_limits : callable
+        Whether the placement, as it is now, respects the caller's limits on nodes and moves.
+    """
+
+    def __init__(
+        self, placement: Placement, prices: Ints, kept: Bools, within_limits: Callable[[], bool]
+    ) -> None:
+        self.placement, self._kept = placement, kept
+        self._prices, self._within_limits = prices, within_limits
+        self._residents = np.bincount(placement.origin[placement.origin != OUT], minlength=len(kept))
+
+    @property
+    def cost(self) -> tuple[int, int]:
+        """The price of the open nodes, and the number of moves."""
+        return int(self._prices[self.placement.open].sum()), int(self.placement.moved.sum())
+
+    @property
+    def closable(self) -> Bools:
+        """The open nodes that need not stay open."""
+        return self.placement.open & ~self._kept
+
+    def construct(self, deadline: Deadline) -> None:
+        """Place the pending pods and the pods of closed nodes, opening a node for each that does not fit."""
+        before = len(self.placement.node) + 1
+        while before > (pending := int((self.placement.node == OUT).sum())):  # one pod may unblock another
+            before = pending
+            self._insert_all(deadline)
+        self._return_pods(deadline)
+
+    def _insert_all(self, deadline: Deadline) -> None:
+        at, problem = self.placement, self.placement.problem
+        pods = np.flatnonzero(((at.node == OUT) | ~at.open[at.node]) & ~at.pinned)
+        spreads = np.array([bool(hard_constraints(problem.cluster, c.pod)) for c in problem.classes])
+        priority = np.array([c.priority for c in problem.classes])[at.kind] * (at.origin == OUT)
+        order = np.lexsort((-at.size[pods], ~spreads[at.kind[pods]], -priority[pods], at.origin[pods] != OUT))
+        remaining, rejected = at.demand[:, pods].sum(axis=1), set[int]()
+        for p in pods[order].tolist():
+            node = at.node[p]
+            at.log.clear()
+            if (at.kind[p] not in rejected if node == OUT else not at.open[node]) and not (
+                at.insert(p, remaining)
+                and self._repair(_CONSTRUCTION_PATIENCE, deadline, displace=True)
+                and self._within_limits()
+            ):
+                at.undo()
+                if node != OUT:
+                    at.open[node] = True
+                elif not self._open_for(p, remaining):
+                    rejected.add(at.kind[p])
+            remaining -= at.demand[:, p]
+
+    def improve(self, patience: int, deadline: Deadline, *, displace: bool = False, floor: int = -1) -> None:
+        """Exchange nodes until `patience` attempts in a row fail, or the price reaches `floor`.
+
+        With `displace`, pods of nodes that stay open may move too, if that lowers the price.
+        """
+        at, (supply, demand) = self.placement, self._capacity_rows()
+        slack, idle = at.open @ supply - demand, 0
+        failures = np.zeros(len(at.open))
+        while idle < patience * _DRAWS and not deadline.expired and self.closable.any():
+            if self._prices @ at.open <= floor:
+                break
+            idle += 1
+            if (drawn := self._draw(supply, slack, failures)) is None:
+                continue
+            if self._exchange(*drawn, deadline.fraction(0.5), displace=displace):
+                slack, idle = at.open @ supply - demand, 0
+            else:
+                failures[[*drawn[0], *drawn[1]]] += 1
+                idle += _DRAWS
+        self._return_pods(deadline)
+
+    def _repair(self, patience: int, deadline: Deadline, *, displace: bool) -> bool:
+        """Remove the overload without further moves if possible, and otherwise with them if allowed."""
+        at = self.placement
+        return at.repair(patience, deadline) or (
+            displace and self._residents.any().item() and at.repair(patience, deadline, displace=True)
+        )
+
+    def _open_for(self, p: int, remaining: Floats) -> bool:
+        """Put a pending pod on the closed node that holds the remaining demand at the lowest price."""
+        at = self.placement
+        fitting = (at.free >= at.demand[:, [p]]).all(axis=0)
+        nodes, asked = np.flatnonzero(~at.open & at.allowed[at.kind[p]] & fitting), at.demand[:, p] > 0
+        copies = (remaining[asked, None] / at.free[asked][:, nodes]).max(axis=0, initial=1)
+        ranked = nodes[np.argsort(self._prices[nodes] * copies, kind="stable")]
+        for node in at.admitting(p, ranked.tolist(), len(ranked)):
+            at.open[node] = True
+            if self._within_limits() and at.assign({p: node}):
+                return True
+            at.open[node] = False
+        return False
+
+    def _return_pods(self, deadline: Deadline) -> None:
+        """Cancel the moves off open nodes where the other moved pods can make way."""
+        at = self.placement
+        for p in np.flatnonzero(at.moved & at.open[at.origin] & ~at.pinned).tolist():
+            at.log.clear()
+            if not (at.assign({p: int(at.origin[p])}) and at.repair(_PATIENCE // 2, deadline)):
+                at.undo()
+
+    def _capacity_rows(self) -> tuple[Floats, Floats]:
+        """Return, for some node sets and each dimension, each node's supply and the demand confined there."""
+        at = self.placement
+        sizes = np.bincount(at.kind[at.node != OUT], minlength=len(at.allowed))
+        pods: Counter[bytes] = Counter({np.ones_like(at.open).tobytes(): len(at.node)})
+        for mask, size in zip(at.allowed, sizes, strict=True):
+            pods[mask.tobytes()] += size
+        supply, demand = [], []
+        for key, _ in pods.most_common(_MOST_SETS):
+            inside = np.frombuffer(key, dtype=np.bool_)
+            confined = (
+                ~np.any(at.allowed & ~inside, axis=1).take(at.kind) & (at.node != OUT) & inside[at.node]
+            )
+            total = np.minimum(at.demand @ confined, (at.capacity - at.free) @ inside)
+            supply.append((at.capacity * inside)[total > 0])
+            demand.append(total[total > 0])
+        return np.vstack(supply).T.copy(), np.concatenate(demand)
+
+    def _draw(self, supply: Floats, slack: Floats, failures: Floats) -> tuple[list[int], list[int]] | None:
+        """Draw a few nodes to close and to open, such that the cost falls and the capacity suffices."""
+        at, random, prices, residents = self.placement, self.placement.random, self._prices, self._residents
+        charge(2 * MOVE)
+        luck = random.exponential(size=len(failures)) * (1 + failures)
+        nodes = np.flatnonzero(self.closable)
+        nodes = nodes[np.argsort(luck[nodes] * (1 + residents[nodes]))]
+        similar = (supply[nodes[:_DRAWS]] > 0) == (supply[nodes[0]] > 0)
+        closing = nodes[np.argsort(-similar.sum(axis=1), kind="stable")[: random.integers(1, 4)]].tolist()
+        price, moves = prices[closing].sum(), residents[closing].sum()
+        slack = slack - supply[closing].sum(axis=0)
+        if price and (slack >= 0).all() and random.random() * (1 + failures[closing].max()) < 1:
+            return closing, []
+        nodes, opening = np.flatnonzero(~at.open), list[int]()
+        if len(pods := np.flatnonzero(at.node == closing[0])):
+            p = int(pods[random.integers(len(pods))])
+            nodes = nodes[at.allowed[at.kind[p], nodes] & (prices[nodes] <= price)]
+            nodes = np.array(at.admitting(p, nodes[np.argsort(luck[nodes])].tolist(), 128), dtype=np.int64)
+        for _ in range(3):
+            short = np.flatnonzero(slack < 0)
+            enough = (supply[np.ix_(nodes, short)] + slack[short] >= 0).all(axis=1)
+            cheaper = prices[nodes] < price
+            if len(last := nodes[enough & (cheaper | (prices[nodes] == price) & (residents[nodes] > moves))]):
+                return closing, [*opening, int(max(last[:4], key=residents.__getitem__))]
+            if not cheaper.any():
+                break
+            node = int(max(nodes[cheaper][:4], key=prices.__getitem__))
+            opening.append(node)
+            price, moves, slack = price - prices[node], moves - residents[node], slack + supply[node]
+            nodes = nodes[nodes != node]
+        return None
+
+    def _exchange(
+        self, closing: list[int], opening: list[int], deadline: Deadline, *, displace: bool
+    ) -> bool:
+        """Close and open nodes; change nothing unless all pods fit and the cost falls."""
+        at, before = self.placement, self.cost
+        at.log.clear()
+        at.open[closing], at.open[opening] = False, True
+        if self._within_limits():
+            for p in np.flatnonzero(np.isin(at.origin, opening) & ~at.pinned).tolist():
+                at.assign({p: int(at.origin[p])})
+            pods = np.flatnonzero(np.isin(at.node, closing))
+            demand = at.demand[:, pods].sum(axis=1)
+            if (
+                all(at.insert(p, demand) for p in pods[np.argsort(-at.size[pods], kind="stable")].tolist())
+                and self.cost < before
+                and self._repair(
+                    _PATIENCE + len(pods), deadline, displace=displace and self.cost[0] < before[0]
+                )
+                and self._within_limits()
+            ):
+                return True
+        at.undo()
+        at.open[closing], at.open[opening] = True, False
+        return False

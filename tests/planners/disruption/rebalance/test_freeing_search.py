@@ -1,0 +1,67 @@
+"""Freeing nodes by local search alone."""
+
+import pytest
+from support.builders import cluster, node, pod
+from support.move_rounds import moves_round
+from support.sweeps import few_or_all
+
+from kubestow.encoders.build import build_problem
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
+from kubestow.planners.disruption.rebalance.local_search import FreeingSearch
+from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.sums import MoveSums
+from kubestow.planners.disruption.rebalance.value import free_nodes
+from kubestow.solver.backends.cpsat import cp_solver
+from kubestow.solver.deadline import Deadline
+
+
+def search(snapshot, **wishes):
+    """Return the free nodes and the moves of a replayed plan, and the bound on free nodes."""
+    round_ = move_round(snapshot, MoveWishes(goal="free-nodes", **wishes))
+    problem, until = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
+    if not problem.classes:
+        pytest.skip("no pod can move")
+    sums = MoveSums(problem)
+    found = FreeingSearch(problem, sums, 0, until)
+    found.selection.improve(8, until, displace=True)
+    moves = found.plan(until)
+    assert not replay_fault(problem, moves)
+    outcome, end = outcome_of(problem, moves)
+    free = free_nodes(round_.cluster, round_.mobility, end).sum()
+    return free, len(outcome.victims), sums.bound("freeNodes", (), cp_solver())
+
+
+def loaded(*loads, template=None):
+    """Build nodes of 10 CPUs; each digit is a pod's request."""
+    pods = [
+        (template or pod("p")).named(f"p{n}-{k}").owned().req(cpu=cpu).on(f"n{n}")
+        for n, load in enumerate(loads)
+        for k, cpu in enumerate(load)
+    ]
+    return cluster(*(node(f"n{n}", cpu="10") for n in range(len(loads))), *pods)
+
+
+def test_the_nodes_with_fewest_pods_are_freed():
+    assert search(loaded("1111", "6", "221", "5")) == (2, 2, 2)
+
+
+def test_a_pod_of_a_remaining_node_makes_way():
+    assert search(loaded("71", "71", "51", "4"))[0] == 1
+    assert search(loaded("62", "62", "4")) == (1, 2, 1)
+
+
+def test_the_bound_counts_whole_pods():
+    assert search(loaded(*"666666")) == (0, 0, 0)
+
+
+def test_the_bound_counts_anti_affinity():
+    apart = pod("p").label(app="x").anti("hostname", {"app": "x"})
+    assert search(loaded(*"111", template=apart)) == (0, 0, 0)
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(20, 600)))
+def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
+    most, waiting = 99 if seed % 3 else 1, seed % 2 == 0
+    free, moves, bound = search(moves_round(seed, waiting=waiting), most=most, waiting=waiting)
+    assert free <= bound
+    assert moves <= most
