@@ -1,0 +1,102 @@
+"""Freeing and buying nodes on production-shaped clusters."""
+
+import os
+from typing import Any
+
+import kubestow as ks
+from kubestow.instances.node_groups.file import read_catalogue
+from kubestow.instances.what_if.apply import changed_by
+from kubestow.models.inputs.purchases import Catalogue
+from kubestow.models.kubernetes.node import ZONE
+from kubestow.models.snapshot import Snapshot
+from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.disruption.rebalance.api import rebalance
+from kubestow.planners.disruption.rebalance.round import MoveWishes
+from kubestow.solver.options import SolveOptions
+
+from .registry import BenchSpec, Column, register
+from .rivals import meta_rebalancer
+
+PRICES = {"medium": 0.384, "large": 0.768, "memory": 1.008, "spot": 0.272}
+
+
+def catalogue(snapshot: Snapshot) -> Catalogue:
+    """Offer more nodes of the cluster's own pools, in its remaining zones."""
+    zones = sorted({node.metadata.labels[ZONE] for node in snapshot.nodes})
+    groups = {}
+    for node in snapshot.nodes:
+        if (pool := node.metadata.labels["pool"]) in PRICES:
+            manifest = node.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+            template = {
+                "labels": {key: node.metadata.labels[key] for key in ("pool", "role")},
+                "taints": manifest.get("spec", {}).get("taints", []),
+                "allocatable": manifest["status"]["allocatable"],
+            }
+            groups[pool] = {"name": pool, "price": PRICES[pool], "zones": zones, "template": template}
+    return read_catalogue("pools", {"kind": "NodeGroups", "nodeGroups": list(groups.values())})
+
+
+def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
+    found = rebalance(snapshot, MoveWishes(goal="free-nodes"), SolveOptions(time_limit=seconds))
+    nodes, moves = found.optimal.tiers[:2]
+    python = os.environ.get("KUBESTOW_REBALANCER_PYTHON")
+    return {
+        "value": f"{nodes.value:,} ({nodes.bound:,})",
+        "moves": f"{moves.value:,} ({moves.bound:,})",
+        "baseline": f"{found.heuristic.tiers[0].value:,}; {len(found.heuristic.moves):,} moves",
+        "rival": meta_rebalancer.free(snapshot, seconds, python) if python else "not run",
+        "took": found.stats.wall_seconds,
+    }
+
+
+def _buy(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
+    found = provision(snapshot, catalogue(snapshot), changed_by, None, SolveOptions(time_limit=seconds))
+    price = next(tier for tier in found.tiers if tier.name == "price")
+    order = min((each.purchase for each in found.heuristics), key=lambda p: (-p.scheduled, p.price))
+    return {
+        "value": f"{price.value:g} ({price.bound:g}); {found.purchase.scheduled:,} pods",
+        "moves": "",
+        "baseline": f"{order.price:g}; {order.scheduled:,} pods",
+        "rival": "",
+        "took": found.seconds,
+    }
+
+
+def measure(goal: str, nodes: int, seconds: float) -> dict[str, Any]:
+    situation, run = ("sparse", _free) if goal == "free nodes" else ("zone-loss", _buy)
+    return run(ks.generate("production", 1, nodes=nodes, situation=situation).snapshot, seconds)
+
+
+CAPACITY = register(
+    BenchSpec(
+        name="capacity",
+        title="Freeing and buying nodes",
+        about="""
+`rebalance --goal free-nodes` runs on the `sparse` production cluster, beside emptying one node at a time.
+`provision` minimises the price on `zone-loss`, beside the better autoscaler expander.
+
+Meta's `rebalancer` runs if `KUBESTOW_REBALANCER_PYTHON` names a Python 3.12 that has it. It gets the same
+time limit, its recommended move types and 20 ms per move; spread pods and gangs stay in their domain. Its
+column shows what passes kubestow's replay and, in brackets, its own assignment.""",
+        cases=tuple(
+            {"goal": goal, "nodes": nodes, "seconds": seconds}
+            for goal in ("free nodes", "price")
+            for nodes, seconds in ((200, 15.0), (1000, 50.0))
+        ),
+        quick=(
+            {"goal": "free nodes", "nodes": 20, "seconds": 0.3},
+            {"goal": "price", "nodes": 20, "seconds": 0.3},
+        ),
+        measure=measure,
+        columns=(
+            Column("goal", "{goal}"),
+            Column("nodes", "{nodes:,}"),
+            Column("limit, s", "{seconds:g}"),
+            Column("kubestow (bound)", "{value}"),
+            Column("moves (bound)", "{moves}"),
+            Column("s", "{took:.1f}"),
+            Column("baseline", "{baseline}"),
+            Column("rebalancer", "{rival}"),
+        ),
+    )
+)
