@@ -78,7 +78,10 @@ class Sample:
             minima = [reachable[nodes].sum() for nodes in domains if not offered[nodes].any()]
             if minima or group.counts_from_zero:
                 ceiling = group.constraint.max_skew + (0 if group.counts_from_zero else min(minima))
-                space = sum(max(ceiling - running[nodes].sum(), 0) for nodes in domains)
+                space = 0
+                for nodes in domains:
+                    most = ceiling if offered[nodes].any() else min(ceiling, reachable[nodes].sum())
+                    space += max(most - running[nodes].sum(), 0)
                 for cls in group.counted_carriers:
                     if not (cls.mask & ~group.eligible & (group.domain_of >= 0)).any():
                         pods[cls.index] = pods[cls.index][:space]
