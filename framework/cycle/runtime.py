@@ -173,7 +173,7 @@ class Framework:
                 result.override(n, status)
         return result
 
-    def filter_node(self, state: "State", i: int, n: int) -> Status:
+    def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Whether pod i may be bound to one node now: Filter without nominations, Reserve, PreBind.
 
         The filters' rules count, not what a search of upstream's fails to find (`FilterPlugin.permits`).
@@ -184,7 +184,7 @@ class Framework:
         if cycle.outside is not None and cycle.outside[n]:
             return STATUS_OUTSIDE
         for plugin, data in cycle.entries:
-            if isinstance(plugin, StaticFilter) and not data[n]:
+            if (isinstance(plugin, StaticFilter) and not data[n]) or plugin.name in skip:
                 continue
             fork = plugin.fork(data, state, i, n)
             verdict = plugin.permits(fork)

@@ -14,7 +14,7 @@ import numpy as np
 
 from ..rules.composites import Composite, above
 from ..rules.groups import OFF_KEY, Group, pinned_domains
-from ..vocabulary.arrays import Bools
+from ..vocabulary.arrays import Bools, Ints
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -90,6 +90,14 @@ def faults_of_domains(cluster: "Cluster", group: Group, where: Mapping[int, int]
         taken = sorted({values[ids[n]] for n in where.values() if ids[n] != OFF_KEY})
         if len(taken) > 1:
             yield f"{title(group)} is in more than one domain of {key}: {', '.join(taken)}"
+
+
+def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
+    """Number the nodes so that those that agree in all of the groups' topology keys are equal."""
+    labels = np.zeros(cluster.n_nodes, dtype=np.int64)
+    for key in (key for group in groups for key in group.topology_keys):
+        labels = np.unique(labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True)[1]
+    return labels
 
 
 def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:

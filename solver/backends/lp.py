@@ -130,6 +130,13 @@ def solve_rows(
     )
 
 
+def new_interrupter() -> SolveInterrupter:
+    """Return an object with which another thread can stop `solve_rows`."""
+    from ortools.util.python.solve_interrupter import SolveInterrupter
+
+    return SolveInterrupter()
+
+
 def _limited(seconds: float, rows: int) -> mathopt.SolveParameters:
     """Return a time limit, or under a work limit the iterations that the same number of units allow."""
     from ortools.math_opt.python import mathopt

@@ -7,7 +7,7 @@ each group in each pool. Rows state:
 - the capacities (`solver.bounds.capacities`) summed over a pool, and cuts for large pods (`rounding_cuts`);
 - PodDisruptionBudgets and the limits on evictions;
 - the quorum of a gang within each domain that it uses;
-- one pod for each domain of a self-anti-affinity term;
+- one pod for each domain of a self-anti-affinity term, and for each node with a host port;
 - the necessary condition of topology spread (`encoders.topology_spread`), without its enforcement literal.
 
 All other constraints are dropped, which keeps the bounds valid. Bounds are computed from the dual values with
@@ -25,6 +25,8 @@ import numpy as np
 from ...encoders.eviction import breakable
 from ...encoders.pod_groups import classes_of
 from ...encoders.topology_spread import spread_groups
+from ...framework.index.ports import HostPort, conflict
+from ...framework.measures.composite_rules import joint_domains
 from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import matches_incoming, required_anti_affinity
 from ...framework.rules.groups import group_of, groups
@@ -38,11 +40,11 @@ from .rounding_cuts import RoundingCuts
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
 
+    from numpy.typing import NDArray
+
     from ...encoders.problem import PodClass, Problem, VictimClass
     from ...encoders.topology_spread import SpreadGroup
     from ...framework.index.affinity import AffinityTerm
-    from ...framework.index.cluster import Cluster
-    from ...framework.rules.groups import Group
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..deadline import Deadline
     from .safe_bounds import Floats
@@ -90,14 +92,6 @@ def _by_gang_domains(problem: Problem, pools: Ints) -> Ints:
     return pools
 
 
-def joint_domains(cluster: Cluster, group: Group) -> Ints:
-    """Number the nodes so that those that agree in all of a group's topology keys are equal."""
-    labels = np.zeros(cluster.n_nodes, dtype=np.int64)
-    for key in group.topology_keys:
-        labels = np.unique(labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True)[1]
-    return labels
-
-
 def _stranded(problem: Problem) -> Bools:
     """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
@@ -121,6 +115,7 @@ class PoolRelaxation:
         self._add_victims()
         self._add_weights()
         self._add_anti_affinity()
+        self._add_host_ports()
         self._add_gang_domains()
         for group in spread_groups(problem, hard_constraints):
             self._add_spread(group)
@@ -201,7 +196,8 @@ class PoolRelaxation:
         spread = {v.index for g in spread_groups(problem, hard_constraints) for v in g.matching.victims}
         equivalent: dict[Hashable, dict[int, list[VictimClass]]] = {}
         for v, release in zip(problem.victims, capacities_of(problem).release.tolist(), strict=True):
-            labels = problem.cluster.pods[v.pod].label_cls if v.index in spread else None
+            pod = problem.cluster.pods[v.pod]
+            labels = pod.label_cls if v.index in spread or pod.ports else None
             key = (tuple(b for b in v.charges if b in binding), v.priority, v.guard, v.free, labels, *release)
             equivalent.setdefault(key, {}).setdefault(int(self._pools[v.node]), []).append(v)
         drawn: dict[int, dict[int, int]] = defaultdict(dict)
@@ -264,14 +260,36 @@ class PoolRelaxation:
         for term, classes in carriers.items():
             ids = cluster.domains(term.topology_key).ids
             matching = problem.select(partial(matches_incoming, cluster, term), among=term.selector)
-            usable = np.logical_or.reduce([c.mask for c in classes]) & ~np.isin(ids, ids[matching.fixed > 0])
-            vacant = usable & ~np.isin(ids, ids[[v.node for v in matching.victims]])
-            evicted = {int(self._evicted[v.index]): -1 for v in matching.victims}
-            for pools in (self._every, *([p] for p in np.unique(self._pools[usable]).tolist())):
-                here, placed = np.isin(self._pools, pools), self._count(classes, pools)
-                if len(np.unique(ids[vacant & here])) < sum(c.size for c in classes):
-                    self._program.rows.append(Row(placed, len(np.unique(ids[usable & here]))))
-                    self._program.rows.append(Row(placed | evicted, len(np.unique(ids[vacant & here]))))
+            self._add_exclusion(ids, classes, np.flatnonzero(matching.fixed).tolist(), matching.victims)
+
+    def _add_host_ports(self) -> None:
+        problem, pods = self._problem, self._problem.cluster.pods
+        users: dict[HostPort, list[PodClass]] = defaultdict(list)
+        for cls in problem.asking(names.NODE_PORTS, problem.classes):
+            for port in sorted(pods[cls.pod].ports):
+                users[port].append(cls)
+        for port, classes in users.items():
+            holders = {i for i in problem.cluster.bound if pods[i].ports and conflict([port], pods[i].ports)}
+            taken = [pods[i].initial_node for i in holders.intersection(problem.fixed_pods)]
+            victims = [v for v in problem.victims if v.pod in holders]
+            self._add_exclusion(np.arange(problem.cluster.n_nodes, dtype=np.int32), classes, taken, victims)
+
+    def _add_exclusion(
+        self,
+        ids: NDArray[np.int32],
+        classes: Sequence[PodClass],
+        taken: list[int],
+        victims: Sequence[VictimClass],
+    ) -> None:
+        """Allow one pod of the classes in each domain that has no `taken` node and has lost its victims."""
+        usable = np.logical_or.reduce([c.mask for c in classes]) & ~np.isin(ids, ids[taken])
+        vacant = usable & ~np.isin(ids, ids[[v.node for v in victims]])
+        evicted = {int(self._evicted[v.index]): -1 for v in victims}
+        for pools in (self._every, *([p] for p in np.unique(self._pools[usable]).tolist())):
+            here, placed = np.isin(self._pools, pools), self._count(classes, pools)
+            if len(np.unique(ids[vacant & here])) < sum(c.size for c in classes):
+                self._program.rows.append(Row(placed, len(np.unique(ids[usable & here]))))
+                self._program.rows.append(Row(placed | evicted, len(np.unique(ids[vacant & here]))))
 
     def _add_spread(self, group: SpreadGroup) -> None:
         counted = group.eligible & (group.domain_of >= 0)

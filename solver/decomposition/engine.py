@@ -57,6 +57,11 @@ def engine_for(options: SolveOptions, pieces: int, *, apart: bool = False) -> It
         yield Processes(max(slots, 1)) if apart or slots > 1 else Here()
 
 
+def may_start_processes() -> bool:
+    """Whether this process may have children; a worker of Dask or of a process pool may not."""
+    return not multiprocessing.current_process().daemon
+
+
 class Here:
     """One piece after the other, in this process."""
 
@@ -217,6 +222,7 @@ class _Speaker:
 def _serve(connection: Connection, work: Work, shared: Any, piece: Any) -> None:
     """Do a piece of work in a process of its own and send the result or the error."""
     speaker = _Speaker(connection)
+    multiprocessing.current_process().daemon = False  # local search forks short-lived processes
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:

@@ -38,7 +38,6 @@ from ..search.sum_bounds import bound_open_tiers
 from ..search.tier_search import Search
 from ..warm import COLD, WarmStart
 from .base import Lost
-from .blocks import side_by_side_for
 from .components import Part, find_parts, merged
 from .engine import engine_for
 from .news import News
@@ -118,10 +117,7 @@ def search_round(
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(LEAST if least is None else least, weight // MOST))
     if len(parts) < 2:
-        slots, side_by_side = side_by_side_for(options)
-        search = Search(
-            problem, options, progress, start, watch=watch, slots=slots, side_by_side=side_by_side
-        )
+        search = Search(problem, options, progress, start, watch=watch)
         search.run([greedy], warm_start)
         return RoundResult(
             search.best,
@@ -201,7 +197,8 @@ class _Parts:
         self, parts: Sequence[Part], slots: int, results: Mapping[int, PartResult]
     ) -> Iterator[Piece]:
         """Yield the parts, the smallest first: time that these do not need is left for the others."""
-        left_over = sum(part.weight + 1 for part in parts)
+        workers = self._options.workers
+        total = left_over = sum(part.weight + 1 for part in parts)
         for number, part in enumerate(parts):
             if any(result.interrupted for result in results.values()):
                 return
@@ -213,12 +210,12 @@ class _Parts:
                 pods=part.pods,
                 candidate=restrict(self._cluster, self._greedy, part),
                 seconds=left if number + slots >= len(parts) else min(left, share),
-                workers=max(1, self._options.workers // at_once),
-                warm_start=self._warmth_of(part),
+                workers=max(1, workers // at_once, round(workers * part.weight / total)),
+                warm_start=self._warm_start_of(part),
             )
             left_over -= part.weight + 1
 
-    def _warmth_of(self, part: Part) -> WarmStart:
+    def _warm_start_of(self, part: Part) -> WarmStart:
         start = self._warm_start.start
         return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 

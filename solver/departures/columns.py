@@ -9,7 +9,7 @@ import numpy as np
 
 from ..colgen.master import MasterSolution, generate_columns
 from .choices import list_choices
-from .demand import demand_by_sides, demand_of, scarce_resources
+from .demand import demand_of, scarce_resources
 from .groups import Groups
 from .kinds import Kinds
 from .lagrangian import SCALE, Prices, evaluate
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..bounds.safe_bounds import Floats
     from ..deadline import Deadline
-    from ..refill.blueprint import Sides
     from .choices import Choices
     from .demand import Demand, Scarce
     from .groups import GroupColumn
@@ -208,23 +207,6 @@ class Departures:
         need = self.demand.need[0].astype(float)
         mean: Floats = need * self.demand.size.sum() / max(float(need @ self.demand.size), 1.0)
         return mean
-
-    def with_demand(self, demand: Demand) -> Departures | None:
-        """Return the same for another demand; None where its choices are too many."""
-        choices = list_choices(self._problem, self.kinds, self._scarce, demand, self.params)
-        if choices is None:
-            return None
-        return Departures(self._problem, self.kinds, self._scarce, demand, choices, self.params)
-
-    def demand_by_sides(self, sides: Sides, standing: Mapping[tuple[int, int], int]) -> Demand:
-        """Return the demand of a plan that has as many pods of each class as another one.
-
-        Parameters
-        ----------
-        standing : mapping
-            Newcomers of that one by (class, node).
-        """
-        return demand_by_sides(self._problem, self._scarce, sides, standing)
 
 
 def departures_of(

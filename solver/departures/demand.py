@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Ints
-    from ..refill.blueprint import Sides
     from .params import DepartureParams
 
 
@@ -150,41 +149,4 @@ def demand_of(problem: Problem, scarce: Scarce, held: Mapping[str, int]) -> Dema
         np.array([sum(size[c] for c in classes) for classes in mine], dtype=np.int64),
         np.array([merged[level[classes[0]]] for classes in mine], dtype=np.int64),
         np.array(joint, dtype=np.int64),
-    )
-
-
-def demand_by_sides(
-    problem: Problem, scarce: Scarce, sides: Sides, standing: Mapping[tuple[int, int], int]
-) -> Demand:
-    """Return the demand of a plan that has the same pods as another one, and on each side those that count.
-
-    A row is of one side: classes that a spread constraint counts have as many pods there as they stand, and
-    pods of the others may be on any.
-
-    Parameters
-    ----------
-    standing : mapping
-        Newcomers of that plan by (class, node).
-    """
-    side_of = {int(n): s for s, side in enumerate(sides.nodes) for n in np.flatnonzero(side)}
-    rows: dict[tuple[object, ...], dict[int, list[int]]] = {}
-    for (c, n), count in sorted(standing.items()):
-        key = (tuple(scarce.need[:, c].tolist()), problem.classes[c].mask.tobytes())
-        by_side = rows.setdefault(key, {}).setdefault(c, [0] * len(sides.nodes))
-        by_side[side_of[n]] += count
-    classes, limit, low, size, level, least = [], [], [], [], [], []
-    for at, mine in enumerate(rows.values()):
-        tied = np.array([by_side for c, by_side in mine.items() if c in sides.tied], dtype=np.int64)
-        untied = sum(sum(by_side) for c, by_side in mine.items() if c not in sides.tied)
-        least.append(int(tied.sum()) + untied)
-        most = np.array([problem.classes[c].limit for c in mine]).sum(axis=0)
-        for side, number in zip(sides.nodes, tied.reshape(-1, len(sides.nodes)).sum(axis=0), strict=True):
-            classes.append(list(mine))
-            limit.append(np.where(side, most, 0))
-            low.append(int(number))
-            size.append(int(number) + untied)
-            level.append(at)
-    need = scarce.need[:, [mine[0] for mine in classes]]
-    return Demand(
-        classes, need, np.array(limit), np.array(low), np.array(size), np.array(level), np.array(least)
     )

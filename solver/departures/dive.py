@@ -1,8 +1,7 @@
 """A column for each node: the master's, with more and more of them held in whole numbers.
 
 What the master takes wholly is held, and a tenth of the other nodes with what it takes most of; then columns
-are found at the new prices, and so on. It ends where the value rises: what is left is for
-`solver.departures.exchange`.
+are found at the new prices, and so on. It ends where the value rises: the other nodes are rounded.
 """
 
 from __future__ import annotations

@@ -4,8 +4,7 @@ A step frees the counts and evictions on some nodes (`solver.lns.neighbourhoods`
 depend on them through rows, so every constraint family stays exact. CP-SAT searches the submodel
 (`solver.model.submodel`); its solution is accepted if all rows hold and the objective vector is no worse.
 Steps run in parallel threads, each with one CP-SAT worker; if the plan changed during a step, the solution is
-checked against all rows that it touches. From time to time the patterns of past solutions are recombined
-(`solver.patterns.recombination`).
+checked against all rows that it touches.
 """
 
 from __future__ import annotations
@@ -21,13 +20,12 @@ from ...models.tiers import OF_LEVEL
 from ..backends import cpsat
 from ..backends.sparse_rows import Sparse, entries, extremes
 from ..model.round_model import Completion
-from ..patterns.recombination import RecombinationAttempt
 from ..work import thread_pool
 from .neighbourhoods import Neighbourhoods
 from .params import DEFAULT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator, Mapping, Sequence
+    from collections.abc import Generator, Mapping, Sequence
 
     from ortools.sat.python import cp_model
 
@@ -37,7 +35,6 @@ if TYPE_CHECKING:
     from ..model.solution import Solution
     from ..model.submodel import Submodel
     from ..options import SolveOptions
-    from ..patterns.recombination import Recombination
     from .neighbourhoods import NeighbourhoodOperator
     from .params import LnsParams
 
@@ -69,23 +66,10 @@ class _Step:
 
 
 class LargeNeighbourhoodSearch:
-    """Large-neighbourhood search from one plan of a model.
+    """Large-neighbourhood search from one plan of a model."""
 
-    Parameters
-    ----------
-    recombination : callable
-        Returns the recombination for the model as it is at a start; None where it has none.
-    """
-
-    def __init__(
-        self,
-        model: RoundModel,
-        options: SolveOptions,
-        recombination: Callable[[], Recombination | None] = lambda: None,
-        params: LnsParams = DEFAULT,
-    ) -> None:
+    def __init__(self, model: RoundModel, options: SolveOptions, params: LnsParams = DEFAULT) -> None:
         self._model, self._options, self._params = model, options, params
-        self._recombination_of_model = recombination
         self.variable_index = model.variable_index
         self._neighbourhoods = Neighbourhoods(self.variable_index, options.seed, params)
         self._steps = 0
@@ -120,15 +104,8 @@ class LargeNeighbourhoodSearch:
         if model.complete(counts, leaving, names, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
-        self._recombination = self._recombination_of_model()
-        self._begin()
-        return True
-
-    def _begin(self) -> None:
-        """Record a point that was not reached by steps."""
         self._neighbourhoods.start(self.point)
-        if self._recombination is not None:
-            self._recombination.see(self.point)
+        return True
 
     def _homes(self, rows: Rows) -> Ints:
         """Node of each variable beside counts and evictions that rows tie to one node alone, else -1."""
@@ -158,14 +135,13 @@ class LargeNeighbourhoodSearch:
     def run(self, until: Deadline) -> Generator[bool, None, None]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
         workers = self._options.workers
-        running: dict[Future[StepResult], _Step | RecombinationAttempt] = {}
+        running: dict[Future[StepResult], _Step] = {}
         self._stopped.clear()
         pool = thread_pool(workers)
         try:
             while not until.expired:
                 while len(running) < workers:
-                    left = until.remaining
-                    step = self._recombine(left) or self._draw(left)
+                    step = self._draw(until.remaining)
                     if step is None:
                         break
                     running[pool.submit(self._search, step)] = step
@@ -240,21 +216,12 @@ class LargeNeighbourhoodSearch:
             free = np.concatenate((free, ring))
         return free
 
-    def _recombine(self, seconds: float) -> RecombinationAttempt | None:
-        known = self._recombination
-        return None if known is None else known.attempt(self._cost, seconds)
+    def _search(self, step: _Step) -> StepResult:
+        return StepResult(None) if self._stopped.is_set() else step.search()
 
-    def _search(self, step: _Step | RecombinationAttempt) -> StepResult:
-        if self._stopped.is_set():
-            return StepResult(None)
-        # other patterns may make a better plan than those that an attempt recombines
-        return StepResult(step.search()) if isinstance(step, RecombinationAttempt) else step.search()
-
-    def _take(self, step: _Step | RecombinationAttempt, result: StepResult) -> bool:
+    def _take(self, step: _Step, result: StepResult) -> bool:
         """Accept a solution that is no worse; return whether it is better."""
         found = result.values
-        if isinstance(step, RecombinationAttempt):
-            return self._take_all(found)
         gain = False
         if found is not None:
             changed = np.flatnonzero(found != step.base)
@@ -271,23 +238,9 @@ class LargeNeighbourhoodSearch:
         self._neighbourhoods.learn(step.operator, cpsat.spent(step.solver), gain=gain, proven=result.proven)
         return gain
 
-    def _take_all(self, found: Ints | None) -> bool:
-        """Move to a recombined solution if it is better than the current point; return whether it is."""
-        before = self.point
-        if found is None or int(self._cost @ (found - before)) >= 0:
-            return False
-        self._submodels.move_to(found)
-        if len(self._submodels.broken()):
-            self._submodels.move_to(before)
-            return False
-        self._begin()
-        return True
-
     def _follow(self, variables: Ints, change: Ints) -> None:
         mine = self._decisive[variables]
         self._neighbourhoods.follow(variables[mine], change[mine])
-        if self._recombination is not None:
-            self._recombination.see(self.point)
 
 
 def _columns(rows: Rows, kept: np.ndarray) -> Sparse:

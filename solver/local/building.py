@@ -6,26 +6,23 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...encoders import ENCODERS
 from ...encoders.eviction import breakable
-from ...framework.measures.composite_rules import nodes_in_domains
 from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import required_affinity
-from ...framework.rules.affinity_groups import term_matcher
-from ...framework.rules.groups import groups
 from ...framework.rules.spread import hard_constraints
 from ...models import tiers
 from ..bounds.capacities import capacities_of
-from ..bounds.pool_relaxation import joint_domains
 from .coupling import rules_by_pod
-from .items import NO_PRIORITY, OUT, TIER_BITS, Budget, Gang, Item, Region
+from .gangs import add_gangs
+from .items import NO_PRIORITY, OUT, TIER_BITS, Budget, Item, Region
 from .layout import BitField, Layout
+from .ties import affinity_ties
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.rules.groups import Group
-    from ...framework.state.state import State
     from ...framework.vocabulary.arrays import Bools, Ints
     from ..bounds.safe_bounds import Floats
 
@@ -35,23 +32,14 @@ _SCARCITY: Final = 4
 _MOST_UNITS: Final = 2**15
 
 
-def build_layout(problem: Problem, names: Sequence[str], end: State) -> Layout:
-    """Return a layout with every item `OUT`.
-
-    Parameters
-    ----------
-    names : sequence of str
-        The tiers, most important first.
-    end : State
-        The end state of the best plan. Pods with required affinity are offered the domains that suit them
-        there.
-    """
-    return _Builder(problem, names, end).layout()
+def build_layout(problem: Problem, names: Sequence[str]) -> Layout:
+    """Return a layout with every item `OUT`; `names` are the tiers, most important first."""
+    return _Builder(problem, names).layout()
 
 
 class _Builder:
-    def __init__(self, problem: Problem, names: Sequence[str], end: State) -> None:
-        self._problem, self._end = problem, end
+    def __init__(self, problem: Problem, names: Sequence[str]) -> None:
+        self._problem = problem
         self._weights = {name: 1 << TIER_BITS * k for k, name in enumerate(reversed(names))}
         self._forbidden = 1 << TIER_BITS * len(names)
         self._rules = rules_by_pod(problem, self._weights[tiers.FALLBACK])
@@ -66,7 +54,11 @@ class _Builder:
 
     def layout(self) -> Layout:
         items = [*self._pending(), *self._victims()]
-        self._add_gangs({item.pod: item for item in items})
+        by_pod = {item.pod: item for item in items}
+        add_gangs(self._problem, by_pod, self._region)
+        for tie, pods in affinity_ties(self._problem):
+            for pod in pods:
+                by_pod[pod].join(tie)
         guard = sum(1 << offset - 1 for offset in self._offsets[1:])
         free = [guard + amounts for amounts in self._packed(self._total)]
         return Layout(items, free, (self._total @ self._unit_sizes).tolist(), guard, self._scarcest())
@@ -105,10 +97,8 @@ class _Builder:
         mask = cls.mask & (capacities.free[capacities.demand[cls.index] > 0] >= 0).all(axis=0)
         for constraint in hard_constraints(cluster, cls.pod):
             mask &= cluster.domains(constraint.topology_key).present
-        terms = required_affinity(cluster, cls.pod)
-        for term in terms:
-            domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)
-            mask &= matcher is not None and domains.to_nodes(self._end.tally(matcher, domains.bins)) > 0
+        for term in required_affinity(cluster, cls.pod):
+            mask &= cluster.domains(term.topology_key).present
         return np.asarray(mask)
 
     def _pending(self) -> Iterator[Item]:
@@ -124,7 +114,7 @@ class _Builder:
             weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
             region, rules = self._region(self._mask(cls)), self._rules.get(cls.pod)
             priority = cls.priority if cls.preempts else NO_PRIORITY
-            pinned = cls.index in self._capacities.uncounted or not region.nodes
+            pinned = not region.nodes or any(family.own_moves(self._problem, cls) for family in ENCODERS)
             for pod in cls.pods:
                 cost = weight + leaders.get(pod, 0)
                 yield Item(pod, cls.index, need, size, cost, region, OUT, priority, rules, pinned=pinned)
@@ -159,40 +149,3 @@ class _Builder:
                     self._rules.get(v.pod),
                     drawn,
                 )
-
-    def _add_gangs(self, items: dict[int, Item]) -> None:
-        gangs = []
-        for victims in self._problem.units.values():
-            members = [items[pod] for v in victims for pod in v.pods]
-            gangs.append(Gang(len(members), [], members))
-        for group in groups(self._problem.cluster):
-            members = [items[pod] for pod in group.pending if pod in items]
-            if not members or not (group.constrained or group.parent or group.waits or group.unit):
-                continue
-            regions = self._domains(group, members)
-            for pod in items.keys() & group.running:
-                items[pod].pinned = True
-            if group.parent or group.waits or not regions:
-                for item in members:
-                    item.pinned = True
-            else:
-                by_node = {n: region for region in regions for n in region.nodes}
-                gangs.append(Gang(group.quorum - len(group.running), regions, members, by_node))
-        for gang in gangs:
-            gang.members.sort(key=lambda item: -item.size)
-            pinned = any(item.pinned for item in gang.members)
-            for item in gang.members:
-                item.gang, item.pinned = gang, pinned
-
-    def _domains(self, group: Group, members: Sequence[Item]) -> list[Region]:
-        """Divide the nodes that a group may use by its topology keys."""
-        cluster = self._problem.cluster
-        allowed = nodes_in_domains(cluster, self._problem.state, group)
-        usable = np.zeros(cluster.n_nodes, dtype=np.bool_)
-        for item in members:
-            mask = np.frombuffer(item.region.has, dtype=np.bool_) & allowed
-            item.region = self._region(mask)
-            item.pinned |= not item.region.nodes
-            usable |= mask
-        labels = joint_domains(cluster, group)
-        return [self._region(usable & (labels == label)) for label in np.unique(labels[usable])]

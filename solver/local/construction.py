@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -11,7 +11,7 @@ from .items import OUT
 from .regrouping import insert_best
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Mapping, Sequence
     from random import Random
 
     from ..bounds.capacities import Capacities
@@ -27,6 +27,10 @@ _WINDOW: Final = 256
 # Slightly above 1, so that equal losses go to the emptier node.
 _WORST_FIT: Final = 1.02
 _PLENTY: Final = 1e30
+
+
+Place = tuple[int, "Sequence[int]"]
+"""Space for one pod: its node, and the classes that may take it."""
 
 
 def load(layout: Layout, nodes: Sequence[int]) -> None:
@@ -60,10 +64,55 @@ def repair(layout: Layout) -> None:
             return
 
 
+def fill(layout: Layout, deadline: Deadline) -> None:
+    """Put back victims and place pods wherever they fit, the most valuable and smallest first."""
+    waiting = [item for item in layout.items if item.node == OUT and not (item.pinned or item.gang)]
+    free, guard, hopeless = layout.free, layout.guard, set[int]()
+    for item in sorted(waiting, key=lambda item: (-item.marginal_cost(), item.size)):
+        if item.home != OUT:
+            if layout.fits(item, item.home):
+                layout.put(item, item.home)
+        elif item.kind not in hopeless and not deadline.expired:
+            nodes = [n for n in item.region.nodes if (free[n] - item.need) & guard == guard]
+            nodes.sort(key=layout.slack.__getitem__)
+            if (node := next((n for n in nodes if layout.fits(item, n)), OUT)) == OUT:
+                hopeless.add(item.kind)
+            else:
+                layout.put(item, node)
+    repair(layout)
+
+
+def loosen(layout: Layout, waiting: list[Item], random: Random) -> int:
+    """Free more capacity at the least cost, by one more victim or a larger one; return the units gained.
+
+    Pods that make way for a returning victim join the `waiting` ones.
+    """
+    nodes = random.choice(waiting).region.nodes
+    nodes = random.sample(nodes, min(len(nodes), _WINDOW))
+
+    def distinct(victims: list[list[Item]]) -> dict[tuple[int, int], Item]:
+        return {
+            (v.marginal_cost(), v.units): v for n in nodes for v in victims[n] if not (v.pinned or v.gang)
+        }
+
+    running, evicted = distinct(layout.running), distinct(layout.evicted)
+    pairs = [(a[0] - b[0], b[1] - a[1], a, b) for a in running for b in (*evicted, (0, 0)) if a[1] > b[1]]
+    if not pairs or min(pairs)[0] >= max(item.weight for item in waiting):
+        return 0
+    _, loss, gone, kept = min(pairs)
+    layout.take(running[gone])
+    if kept in evicted:
+        _put_back(layout, evicted[kept])
+    waiting += [item for item, _ in layout.log if item.home == OUT and item.units]
+    layout.commit()
+    return -loss
+
+
 def _breaks_a_rule(item: Item) -> bool:
     if item.gang and item.gang.present < item.gang.quorum:
         return True
-    return item.exceeds_skew(hard=True)
+    ties = item.rules.ties if item.rules else ()
+    return item.exceeds_skew(hard=True) or any(tie.rejects(item) for tie in ties)
 
 
 def _put_back(layout: Layout, victim: Item) -> None:
@@ -74,6 +123,44 @@ def _put_back(layout: Layout, victim: Item) -> None:
         ):
             layout.take(item)
     layout.put(victim, node)
+
+
+def arrange(layout: Layout, places: Iterable[Place], leaving: Mapping[int, int]) -> list[Item]:
+    """Evict victims by class and give each place to a pod that fits; return a pod for each unused place.
+
+    The layout needs a `repair` afterwards.
+    """
+    layout.restore([item.node if item.pinned or item.gang else item.home for item in layout.items])
+    evictions, queues = Counter(leaving), defaultdict[int, "list[Item]"](list)
+    for item in (item for item in layout.items if not (item.pinned or item.gang)):
+        if item.home == OUT:
+            queues[item.kind].append(item)
+        elif evictions[item.kind] > 0:
+            evictions[item.kind] -= 1
+            layout.take(item)
+    unused = []
+    for node, kinds in places:
+        pods = [queues[kind][-1] for kind in kinds if queues[kind]]
+        fitting = [
+            i
+            for i in pods
+            if (layout.free[node] - i.need) & layout.guard == layout.guard
+            and i.region.has[node]
+            and not layout.repels(i, node)
+        ]
+        if not fitting:
+            unused.append(kinds)
+            continue
+        # Spread is only preferred here: later places may even it out.
+        item = max(fitting, key=lambda i: (layout.admits(i, node), bool(i.rules), len(queues[i.kind])))
+        layout.put(queues[item.kind].pop(), node)
+    left = [queue.pop() for kinds in unused if (queue := max([queues[kind] for kind in kinds], key=len))]
+    for item in layout.items:
+        if item.home == OUT != item.node and not (item.pinned or item.gang) and _breaks_a_rule(item):
+            layout.take(item)
+            left.append(item)
+    layout.commit()
+    return [item for item in left if item.units]
 
 
 def pack(

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ..ordering.deferring import Attempt
     from ..plans.outcome import Outcome
+    from .filtering import Filters
     from .items import Item
     from .layout import Layout
 
@@ -26,8 +27,8 @@ def node_in(outcome: Outcome, item: Item) -> int:
     return OUT if item.pod in outcome.victims else outcome.placed.get(item.pod, item.home)
 
 
-def decode(problem: Problem, layout: Layout, base: Outcome) -> Attempt:
-    """Evict all victims, bind the pinned pods as the `base` plan does, and then bind the other pods."""
+def decode(problem: Problem, layout: Layout, filters: Filters, base: Outcome) -> Attempt:
+    """Evict all victims, then bind the pinned pods as `base` does, the filtered pods, and the others."""
     cluster = problem.cluster
     evicted = [item for items in layout.evicted for item in items]
     counts = Counter(item.kind for item in evicted)
@@ -39,15 +40,23 @@ def decode(problem: Problem, layout: Layout, base: Outcome) -> Attempt:
     moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in pinned]
     claims = {key for pod in pinned for key in devices_lacking(cluster, problem.state, pod)}
     chosen = {key: devices for key, devices in base.allocations.items() if key in claims}
-    return attempt(cluster, [*moves, *_bindings(problem, layout)], chosen)
+    for item, devices in filters.bound.items():
+        if not item.pinned:
+            moves.append(Bind(item.pod, item.node))
+            chosen.update(devices)
+    return attempt(cluster, [*moves, *_bindings(problem, layout, filters)], chosen)
 
 
-def _bindings(problem: Problem, layout: Layout) -> Iterator[Bind]:
-    """Yield the bindings of unpinned pods. Pods that spread take turns over their domains."""
+def _bindings(problem: Problem, layout: Layout, filters: Filters) -> Iterator[Bind]:
+    """Yield the remaining bindings. Pods that spread take turns over their domains."""
     seen: Counter[Hashable] = Counter()
     ranked = []
     for item in layout.items:
-        if item.home == OUT and item.node != OUT and not item.pinned:
+        if (
+            item.home == OUT
+            and item.node != OUT
+            and not (item.pinned or item in filters.bound or filters.rejects(item))
+        ):
             turn = 0
             for spread, _, carries in item.rules.spreads if item.rules else ():
                 if carries and (d := spread.domain[item.node]) >= 0:

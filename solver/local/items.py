@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
-from typing import Final
+from dataclasses import dataclass, field, replace
+from typing import Final, Protocol
 
 OUT: Final = -1
 """The node of a pending pod that is not placed, and of a victim that is evicted."""
@@ -40,13 +40,25 @@ class Spread:
     It is hard if `weight` is 0. Otherwise it has fallen back, and each pod beyond maxSkew costs that much.
     """
 
-    __slots__ = ("carriers", "counts", "domain", "from_zero", "histogram", "least", "peaks", "skew", "weight")
+    __slots__ = (
+        "carriers",
+        "counts",
+        "domain",
+        "from_zero",
+        "frozen",
+        "histogram",
+        "least",
+        "peaks",
+        "skew",
+        "weight",
+    )
 
     def __init__(
         self, domain: list[int], counts: dict[int, int], skew: int, *, from_zero: bool, weight: int = 0
     ) -> None:
         self.domain, self.counts, self.skew, self.from_zero = domain, counts, skew, from_zero
         self.weight = weight
+        self.frozen: dict[int, int] | None = None  # counts that a move must restore
         self.carriers = dict.fromkeys(counts, 0)
         self.histogram = Counter(counts.values())
         self.peaks: dict[int, int] = {}  # the histogram of the domains that have a new carrier
@@ -73,7 +85,13 @@ class Spread:
 
     def holds(self) -> bool:
         """Whether every domain with a new carrier is within maxSkew, or need not be."""
+        if self.frozen is not None and self.counts != self.frozen:
+            return False
         return bool(self.weight) or not self.peaks or max(self.peaks) <= self.least + self.skew
+
+    def couples_nodes(self) -> bool:
+        """Whether a pod on one node can matter to another node."""
+        return self.least > 0 or len(self.counts) < len(self.domain) - self.domain.count(-1)
 
     def exceeded(self, node: int) -> bool:
         """Whether a node's domain is beyond maxSkew."""
@@ -85,17 +103,40 @@ class Spread:
         return self.weight * sum([(count - limit) * n for count, n in self.peaks.items() if count > limit])
 
 
+class Tie(Protocol):
+    """Any other constraint between items. Spread and anti-affinity are inlined because they are common."""
+
+    def admits(self, item: Item, node: int) -> bool:
+        """Whether an item may go on a node once that has space."""
+        return True
+
+    def repels(self, item: Item, node: int) -> bool:
+        """Whether an item cannot go on a node now; ejecting items of the tie from it may help."""
+        return False
+
+    def change(self, item: Item, node: int, by: int) -> None:
+        """Follow an item on to a node (1) or off it (-1)."""
+
+    def holds(self) -> bool:
+        """Whether the constraint is satisfied."""
+
+    def rejects(self, item: Item) -> bool:
+        """Whether a new pod must be removed to satisfy it."""
+
+
 @dataclass(slots=True, eq=False)
 class Gang:
     """Items of which none or at least `quorum` are on nodes, all within one of the `regions`.
 
     A pending pod group is a gang. So is a running group that is evicted whole; it has no regions.
+    A tree of groups has `leaves`: the members of each pod group, and each node's domain for them.
     """
 
     quorum: int
     regions: list[Region]
     members: list[Item] = field(default_factory=list)
     region_of: dict[int, Region] = field(default_factory=dict)
+    leaves: list[tuple[list[Item], list[int]]] = field(default_factory=list)
     present: int = 0
     region: Region | None = None
 
@@ -115,6 +156,7 @@ class Rules:
     marks: list[Tally] = field(default_factory=list)
     avoids: list[Tally] = field(default_factory=list)
     spreads: list[tuple[Spread, int, int]] = field(default_factory=list)
+    ties: tuple[Tie, ...] = ()
 
 
 @dataclass(slots=True, eq=False)
@@ -157,6 +199,11 @@ class Item:
     node: int = OUT
     pinned: bool = False
     units: int = 0
+
+    def join(self, tie: Tie) -> None:
+        """Subject the item to a tie."""
+        rules = self.rules or Rules()
+        self.rules = replace(rules, ties=(*rules.ties, tie))
 
     def exceeds_skew(self, *, hard: bool) -> bool:
         """Whether a placed pod is beyond the maxSkew of one of its hard, or fallen-back, constraints."""

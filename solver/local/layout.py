@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from .items import NO_PRIORITY, OUT
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from .items import Item
 
@@ -86,15 +86,35 @@ class Layout:
                     and spread.counts[d] + matches > spread.least + spread.skew
                 ):
                     return False
+            for tie in item.rules.ties:
+                if not tie.admits(item, node):
+                    return False
         return True
 
     def repels(self, item: Item, node: int) -> bool:
-        """Whether anti-affinity or a host port keeps an item off a node."""
+        """Whether anti-affinity, a host port or a filter keeps an item off a node."""
         if item.rules:
             for counts, domain in item.rules.avoids:
                 if counts[domain[node]] and domain[node] >= 0:
                     return True
+            for tie in item.rules.ties:
+                if tie.repels(item, node):
+                    return True
         return False
+
+    def may_move(self, item: Item, node: int) -> bool:
+        """Whether spread and anti-affinity allow a pod in the domains of a node that it is not in yet."""
+        origin, rules = item.node, item.rules
+        assert rules is not None
+        for spread, matches, _ in rules.spreads:
+            d = spread.domain[node]
+            enters = d >= 0 and (origin == OUT or d != spread.domain[origin])
+            if enters and (spread.frozen or spread.counts[d] + matches > spread.least + spread.skew):
+                return False
+        for counts, domain in rules.avoids:
+            if counts[d := domain[node]] and d >= 0 and (origin == OUT or d != domain[origin]):
+                return False
+        return True
 
     def put(self, item: Item, node: int) -> None:
         """Put an item that is `OUT` on a node, without any test."""
@@ -137,6 +157,23 @@ class Layout:
         if item.rules or item.gang:
             self.cost += _count(item, node, -1)
 
+    def apply(self, changes: Mapping[Item, int], *, vacant_nodes: bool) -> bool:
+        """Move items to nodes that have the capacity; undo all if that breaks another rule."""
+        moved = [item for item, node in changes.items() if item.node != node]
+        for item in moved:
+            if item.node != OUT:
+                self.take(item)
+        for item in moved:
+            if (node := changes[item]) != OUT:
+                if self.repels(item, node):
+                    break
+                self.put(item, node)
+        else:
+            if self.consistent(vacant_nodes=vacant_nodes):
+                return True
+        self.undo()
+        return False
+
     def undo(self, length: int = 0) -> None:
         """Revert the changes after the first `length` entries of the log."""
         for item, node in reversed(self.log[length:]):
@@ -174,8 +211,13 @@ class Layout:
         for item, _ in self.log:
             if item.gang and 0 < item.gang.present < item.gang.quorum:
                 return False
-            if item.rules and not all(spread.holds() for spread, _, _ in item.rules.spreads):
-                return False
+            if item.rules:
+                for spread, _, _ in item.rules.spreads:
+                    if not spread.holds():
+                        return False
+                for tie in item.rules.ties:
+                    if not tie.holds():
+                        return False
         return not any(
             self.unserved(n) for n in self.touched if self.evicted[n] and (self.pods[n] or not vacant_nodes)
         )
@@ -203,6 +245,8 @@ def _count(item: Item, node: int, by: int) -> int:
             change -= spread.weight and spread.cost()
             spread.change(node, by * matches, by * carries)
             change += spread.weight and spread.cost()
+        for tie in item.rules.ties:
+            tie.change(item, node, by)
     if gang := item.gang:
         gang.present += by
         gang.region = gang.region_of.get(node) if gang.present else None

@@ -39,6 +39,7 @@ class Chains:
         self._layout, self._random = layout, random.random
         self.shift = 0
         self._emptiest: dict[Region, list[int]] = {}
+        self._admitting: dict[int, list[int]] = {}
         self._queue: list[Item] = []
         self._limit = 0
 
@@ -49,6 +50,10 @@ class Chains:
     def refresh(self) -> None:
         """Forget which nodes were the emptiest."""
         self._emptiest.clear()
+
+    def forget(self) -> None:
+        """Forget which nodes admit which pods."""
+        self._admitting.clear()
 
     def emptiest(self, region: Region) -> list[int]:
         """Return the nodes of a region that had most slack, the fullest of them first."""
@@ -62,6 +67,15 @@ class Chains:
             return self.pick(self.emptiest(region))
         a, b = self.pick(region.nodes), self.pick(region.nodes)
         return a if self._layout.slack[a] > self._layout.slack[b] else b
+
+    def admitted(self, item: Item) -> bool:
+        """Whether a pending pod could go on some node if that had space. Rare nodes are remembered."""
+        admits, nodes = self._layout.admits, item.region.nodes
+        if not item.rules or any(admits(item, self.pick(nodes)) for _ in range(2 * _DEPTH)):
+            return True
+        if item.kind not in self._admitting or self._random() < 0.1:
+            self._admitting[item.kind] = [n for n in nodes if admits(item, n)]
+        return bool(self._admitting[item.kind])
 
     def move(self, item: Item, sacrifice: Item | None = None) -> bool:
         """Insert or relocate an item, optionally in exchange for another; False if the move is hopeless."""
@@ -116,6 +130,10 @@ class Chains:
         """Put an absent gang in a region by best fit; an evicted group goes back to its nodes."""
         layout, mark = self._layout, len(self._layout.log)
         nodes = sorted(region.nodes, key=layout.slack.__getitem__) if region else None
+        if nodes and gang.leaves:
+            if not all(self._insert_leaf(members, domain, nodes) for members, domain in gang.leaves):
+                layout.undo(mark)
+            return gang.present > 0
         spare = len(gang.members) - gang.quorum
         for member in gang.members:
             spare -= not self._first_fit(member, nodes or (member.home,))
@@ -123,6 +141,20 @@ class Chains:
                 layout.undo(mark)
                 break
         return gang.present > 0
+
+    def _insert_leaf(self, members: Sequence[Item], domain: Sequence[int], nodes: Sequence[int]) -> bool:
+        """Put one group of a tree in the first domain that holds it."""
+        layout, mark = self._layout, len(self._layout.log)
+        domains: dict[int, list[int]] = {}
+        smallest = min(map(by_size, members)) * (1 - 1e-9)
+        for node in nodes:
+            if layout.slack[node] >= smallest:
+                domains.setdefault(domain[node], []).append(node)
+        for inside in domains.values():
+            if all(self._first_fit(member, inside) for member in members):
+                return True
+            layout.undo(mark)
+        return False
 
     def _first_fit(self, item: Item, nodes: Iterable[int]) -> bool:
         layout = self._layout
@@ -171,7 +203,8 @@ class Chains:
             node = self.draw_node(region)
             if node != avoid and self._layout.admits(item, node):
                 return node
-        return OUT
+        node = self.pick(self._admitting.get(item.kind) or (OUT,))
+        return node if node not in (OUT, avoid) and self._layout.admits(item, node) else OUT
 
     def _clear(self, item: Item, node: int, allowance: int) -> bool:
         """Eject until an item fits. New pods can always be ejected, victims within the cost allowance."""
@@ -190,8 +223,14 @@ class Chains:
             for other in (*others, *cheap):
                 if other.node != OUT and other.rules and not avoided.isdisjoint(map(id, other.rules.marks)):
                     self._eject(other)
-            if layout.repels(item, node):
-                return False
+            ties = set(item.rules.ties)
+            rivals = (
+                [i for i in (*others, *cheap) if i.rules and ties.intersection(i.rules.ties)] if ties else []
+            )
+            while layout.repels(item, node):
+                if not (rivals := [i for i in rivals if i.node != OUT]):
+                    return False
+                self._eject(self.pick(rivals))
         while (left := layout.free[node] - item.need) & guard != guard:
             if cheap := [i for i in cheap if i.node != OUT]:
                 costs = [i.marginal_cost() for i in cheap]

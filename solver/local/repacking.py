@@ -7,21 +7,23 @@ capacities, so only a promising move touches the layout.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from .items import OUT
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Hashable, Sequence
     from random import Random
 
     from .items import Item
     from .layout import Layout
 
+T = TypeVar("T")
+
 # Pods taken off each node, and the shares of the moves that exchange victims or prefer lean pods.
-_TAKEN: Final = 5
-_EXCHANGE: Final = 0.5
-_LEAN: Final = 0.3
+_TAKEN: Final = 7
+_EXCHANGE: Final = 0.6
+_LEAN: Final = 0.2
 
 
 class Repacker:
@@ -30,25 +32,54 @@ class Repacker:
     Parameters
     ----------
     pools : sequence of int
-        The pool of each node. Pods that move within a pool seldom change a spread domain.
+        The pool of each node, or `OUT` to leave it alone. Nodes of a pool share their spread domains.
     """
 
     def __init__(self, layout: Layout, pools: Sequence[int], random: Random) -> None:
         self._layout, self._random = layout, random.random
-        members: dict[int, list[int]] = {}
+        self._pools = pools
+        self._nodes: dict[int, list[int]] = {}
+        by_cost: dict[Hashable, list[Item]] = {}
         for node, pool in enumerate(pools):
-            members.setdefault(pool, []).append(node)
-        self._peers = [members[pool] for pool in pools]
+            if pool != OUT:
+                self._nodes.setdefault(pool, []).append(node)
+        self._twins_of: dict[Item, list[Item]] = {}
+        for item in layout.items:
+            if item.home != OUT and not (item.gang or item.pinned):
+                twins = self._twins_of[item] = by_cost.setdefault((item.weight, item.budgets), [])
+                twins.append(item)
+        self._spacious: dict[int, list[int]] = {}
+        self._evicted: dict[int, list[Item]] = {}
+        self._age = 0
+
+    def _refresh(self) -> None:
+        """List the nodes that are not full by pool, and the evicted victims by their list of twins."""
+        layout = self._layout
+        self._age = len(layout.free) // 4
+        self._evicted.clear()
+        for pool, nodes in self._nodes.items():
+            self._spacious[pool] = [n for n in nodes if layout.units(layout.free[n])] or list(nodes)
+            for victim in [v for n in nodes for v in layout.evicted[n]]:
+                self._evicted.setdefault(id(self._twins_of.get(victim)), []).append(victim)
 
     def move(self, region: Sequence[int], waiting: list[Item]) -> list[Item] | None:
         """Repack nodes near one of a region; return the pods left without a node, or None for no change."""
         layout, random, guard, units = self._layout, self._random, self._layout.guard, self._layout.units
-        first = self._with_space(region)
-        peers = self._peers[first] if random() < 0.8 else region
-        nodes = [first, self._with_space(peers), peers[int(random() * len(peers))]][: 2 + (random() < 0.5)]
+        self._age -= 1
+        if self._age < 0:
+            self._refresh()
+        anchor = self._pick(region)
+        first = self._with_space(anchor)
+        changes = self._exchange(first) if random() < _EXCHANGE else {}
+        nodes = [first, *[victim.home for victim in changes]]
+        if not changes or random() < 0.4:
+            nodes.append(self._with_space(anchor if random() < 0.8 else self._pick(region)))
+        if not changes and random() < 0.5:
+            nodes.append(anchor)
         free = {node: layout.free[node] for node in nodes}
         before = sum([units(amounts) ** 2 for amounts in free.values()])
-        changes = self._exchange(free) if random() < _EXCHANGE else {}
+        for victim, node in changes.items():
+            free[victim.home] += victim.need if node == OUT else -victim.need
         pool = list(waiting)
         for node in free:
             movable = [i for i in layout.pods[node] if not i.pinned and not i.gang and i.units]
@@ -74,44 +105,57 @@ class Repacker:
         if added > 0 or (not added and sum([units(amounts) ** 2 for amounts in free.values()]) < before):
             return None
         changes.update(dict.fromkeys(pool, OUT))
-        return pool if self._apply(changes) else None
+        if not layout.apply(changes, vacant_nodes=True):
+            return None
+        for node, amounts in free.items():
+            if node != first and units(amounts):
+                self._spacious[self._pools[node]].append(node)
+        return pool
 
-    def _with_space(self, nodes: Sequence[int]) -> int:
-        """Draw a node, preferably one that is not full."""
-        layout, random = self._layout, self._random
-        for _ in range(16):
-            node = nodes[int(random() * len(nodes))]
-            if layout.units(layout.free[node]):
+    def _pick(self, choices: Sequence[T]) -> T:
+        return choices[int(self._random() * len(choices))]
+
+    def _with_space(self, near: int) -> int:
+        """Draw a node of the same pool, preferably one that is not full."""
+        layout, nodes = self._layout, self._spacious[self._pools[near]]
+        for _ in range(8):
+            if layout.units(layout.free[node := self._pick(nodes)]):
                 break
         return node
 
-    def _exchange(self, free: dict[int, int]) -> dict[Item, int]:
-        """Plan to keep a victim and to evict one of the same cost on another of the nodes."""
-        layout = self._layout
-        twins = [
-            (victim, other)
-            for a in free
-            for victim in layout.evicted[a]
-            for b in free
-            if a != b
-            for other in layout.running[b]
-            if other.units >= victim.units
-            and other.weight == victim.weight
-            and other.budgets == victim.budgets
-        ]
-        if not twins:
-            return {}
-        victim, other = twins[int(self._random() * len(twins))]
-        if victim.pinned or other.pinned or victim.gang or other.gang:
-            return {}
-        free[victim.home] -= victim.need
-        free[other.home] += other.need
-        return {victim: victim.home, other: OUT}
+    def _exchange(self, node: int) -> dict[Item, int]:
+        """Plan to keep a victim and to evict a twin of the same cost, one of the two on this node."""
+        layout, pools = self._layout, self._pools
+        here = layout.evicted[node] + layout.running[node]
+        best: tuple[int, Item, Item] | None = None
+        for _ in range(12 if here else 0):
+            one = self._pick(here)
+            twins = self._twins_of.get(one)
+            if twins and one.node != OUT:
+                twins = self._evicted.get(id(twins))
+            if not twins:
+                continue
+            other = self._pick(twins)
+            kept, gone = (one, other) if one.node == OUT else (other, one)
+            if (
+                kept.node == OUT != gone.node
+                and gone.units >= kept.units
+                and not (one.pinned or other.pinned)
+            ):
+                rank = 2 * bool(layout.units(layout.free[other.home])) + (pools[other.home] == pools[node])
+                if best is None or rank > best[0]:
+                    best = rank, kept, gone
+        return {} if best is None else {best[1]: best[1].home, best[2]: OUT}
 
     def _fill(self, node: int, free: int, pool: list[Item]) -> list[Item]:
         """Choose the pods that fill a node best in the scarcest dimension; earlier ones are preferred."""
-        guard, space = self._layout.guard, self._layout.units(free)
-        fitting = [i for i in pool if (free - i.need) & guard == guard and i.region.has[node]]
+        guard, space, may_move = self._layout.guard, self._layout.units(free), self._layout.may_move
+        fitting = [
+            i
+            for i in pool
+            if (free - i.need) & guard == guard
+            and (i.node == node or (i.region.has[node] and (not i.rules or may_move(i, node))))
+        ]
         reachable, mask, history = 1, (2 << space) - 1, []  # bit s: some subset has the sum s
         for item in fitting:
             history.append(reachable)
@@ -129,20 +173,3 @@ class Repacker:
                 else:
                     misfit = True
         return chosen + self._fill(node, free, fitting) if misfit else chosen
-
-    def _apply(self, changes: dict[Item, int]) -> bool:
-        layout = self._layout
-        moved = [item for item, node in changes.items() if item.node != node]
-        for item in moved:
-            if item.node != OUT:
-                layout.take(item)
-        for item in moved:
-            if (node := changes[item]) != OUT:
-                if layout.repels(item, node):
-                    layout.undo()
-                    return False
-                layout.put(item, node)
-        if layout.consistent(vacant_nodes=True):
-            return True
-        layout.undo()
-        return False

@@ -8,30 +8,34 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ..deadline import NEVER, Deadline
 from ..work import MOVE, charge
-from .construction import repair
+from .blocks import block_count, search_blocks
+from .construction import fill, loosen
 from .items import OUT, TIER_BITS
 from .moves import Chains, by_size
 from .regrouping import regroup
 from .repacking import Repacker
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from random import Random
 
-    from ..deadline import Deadline
     from .items import Item
     from .layout import Layout
 
 _BATCH: Final = 128
 # Pods without a node that one repacking move considers.
-_WAITING: Final = 6
+_WAITING: Final = 4
 # Shares of all moves: rearranging new pods, doing so by repacking, and exchanging an item for a larger one.
 _REARRANGE: Final = 0.7
 _REPACK: Final = 0.5
 _EXCHANGE: Final = 0.15
 # Share of the moves of a gang that ruin and recreate.
 _REGROUP: Final = 0.4
+# Seconds that the search runs alone, and then in blocks; longer in a large layout.
+_ALONE: Final = 0.15
+_IN_BLOCKS: Final = 0.8
 # A move may scatter this much slack, relative to the squared size of the moved item.
 _NOISE: Final = 0.1
 
@@ -45,11 +49,15 @@ class Descent:
         For each tier, the cost at which it needs no more effort.
     """
 
-    def __init__(self, layout: Layout, tiers: int, pools: Sequence[int], random: Random) -> None:
+    def __init__(
+        self, layout: Layout, tiers: int, pools: Sequence[int], random: Random, workers: int = 1
+    ) -> None:
+        self._pools, self._generator, self._workers = pools, random, workers
         self.layout, self._random = layout, random.random
         self.chains = Chains(layout, random)
         self._repacker = Repacker(layout, pools, random)
         self.moves = 0
+        self._until = NEVER
         self.stopped = False
         self.floors = [0] * tiers
         self._shifts = [TIER_BITS * k for k in reversed(range(tiers))]
@@ -71,35 +79,109 @@ class Descent:
 
     def run(self, patience: int, deadline: Deadline, focus: int | None = None) -> None:
         """Search until no tier is open, `patience` moves in a row gain nothing, or the deadline passes."""
-        layout, chains = self.layout, self.chains
-        shift = chains.shift = 0 if focus is None else self._shifts[focus]
-        idle = 0
-        while seeds := self._seeds(focus):
-            for _ in range(1 + len(layout.items) // (16 * _BATCH)):
-                if deadline.expired or self.stopped or idle >= patience:
-                    return
-                chains.refresh()
-                before = layout.cost >> shift
-                for _ in range(_BATCH):
-                    self._step(seeds[int(self._random() ** 2 * len(seeds))], shift)
-                self.moves += _BATCH
-                charge(_BATCH * MOVE)
-                idle = 0 if layout.cost >> shift < before else idle + _BATCH
+        shift = self.chains.shift = 0 if focus is None else self._shifts[focus]
+        self._repeat(
+            lambda: self._batch(focus),
+            lambda: self.layout.cost >> shift,
+            patience,
+            deadline,
+            vacant_nodes=shift > 0,
+        )
 
-    def place_all(self, waiting: list[Item], patience: int, deadline: Deadline) -> None:
-        """Reduce the total size of the pods without a node, whatever their priority; `waiting` lists them."""
-        idle = 0
-        while waiting and idle < patience and not (deadline.expired or self.stopped):
+    def place_all(self, waiting: list[Item], patience: int, deadline: Deadline) -> int:
+        """Find nodes for the `waiting` pods by repacking; return the units of those that still wait."""
+        selected = [*waiting, *[item for pods in self.layout.pods for item in pods]]
+
+        def size() -> int:
+            waiting[:] = [item for item in selected if item.node == OUT and not item.pinned]
+            return sum([item.units for item in waiting])
+
+        self._repeat(lambda: self._place(waiting), size, patience, deadline, vacant_nodes=True)
+        return size()
+
+    def make_space(self, waiting: list[Item], patience: int, deadline: Deadline) -> None:
+        """Free as much more capacity as the waiting pods need and repack, for as long as that halves them."""
+        size = sum([item.units for item in waiting])
+        while size and not (deadline.expired or self.stopped):
+            wanted = size
+            while wanted > 0 and not deadline.expired:
+                wanted -= loosen(self.layout, waiting, self._generator) or wanted
+            left = self.place_all(waiting, patience, deadline.fraction(0.6))
+            size = left if left <= size / 2 else 0
+
+    def _repeat(
+        self,
+        batch: Callable[[], bool],
+        measure: Callable[[], int],
+        patience: int,
+        deadline: Deadline,
+        *,
+        vacant_nodes: bool,
+    ) -> None:
+        """Make batches of moves while they lower a measure, alone and in blocks by turns."""
+        scale, best, gained = (1 + len(self.layout.items) / 10_000) ** 0.7, measure(), self.moves
+
+        def alone(until: Deadline) -> bool:
+            nonlocal best, gained
+            self._until = until
+            while True:
+                if (now := measure()) < best:
+                    best, gained = now, self.moves
+                if self.stopped or self.moves - gained >= patience:
+                    return False
+                if until.expired:
+                    return not deadline.expired
+                if not batch():
+                    return False
+
+        def in_block(mine: list[bool]) -> int:
+            pools = [pool if inside else OUT for pool, inside in zip(self._pools, mine, strict=True)]
+            self._repacker, start = Repacker(self.layout, pools, self._generator), self.moves
+            self.chains.forget()
+            alone(min(deadline, Deadline.after(scale * _IN_BLOCKS)))
+            return self.moves - start
+
+        while alone(min(deadline, Deadline.after(scale * _ALONE))):
+            if (
+                deadline.remaining > 2 * scale * _ALONE
+                and (count := block_count(self.layout, self._workers)) > 1
+            ):
+                moves = search_blocks(
+                    self.layout, count, self._generator, in_block, vacant_nodes=vacant_nodes
+                )
+                self.stopped |= moves is None
+                self.moves += moves or 0
+
+    def _moves(self) -> Iterator[None]:
+        """Count the moves of one batch, which is long enough to pay for a pass over all items."""
+        for number in range(_BATCH + len(self.layout.items) // 16):
+            if not number % _BATCH:
+                self.chains.refresh()
+            if not number % 16:
+                charge(16 * MOVE)
+                if self.stopped or self._until.expired:
+                    return
+            self.moves += 1
+            yield
+
+    def _batch(self, focus: int | None) -> bool:
+        seeds = self._seeds(focus)
+        for _ in self._moves() if seeds else ():
+            self._step(seeds[int(self._random() ** 2 * len(seeds))], self.chains.shift)
+        return bool(seeds)
+
+    def _place(self, waiting: list[Item]) -> bool:
+        """Reduce the total size of the pods without a node, whatever their priority."""
+        for _ in self._moves():
+            if not waiting:
+                break
             some = list(dict.fromkeys([self.chains.pick(waiting) for _ in range(_WAITING)]))
-            left = self._repacker.move(some[0].region.nodes, some)
-            idle += 1
-            if left is not None:
-                if sum([item.units for item in left]) < sum([item.units for item in some]):
-                    idle = 0
+            if (left := self._repacker.move(some[0].region.nodes, some)) is not None:
                 for item in some:
                     waiting.remove(item)
                 waiting += left
             self.layout.commit()
+        return bool(waiting)
 
     def focus(self, tier: int, patience: int, deadline: Deadline) -> bool:
         """Improve a tier with all less important items out of the way; change nothing unless it improves."""
@@ -117,10 +199,11 @@ class Descent:
                 layout.commit()
         self.run(patience, deadline, tier)
         self.chains.shift = 0
-        for item, node in sorted(removed, key=lambda pair: (-pair[0].weight, pair[0].size)):
-            if item.node == OUT and not item.gang and layout.fits(item, node):
-                layout.put(item, node)
-        repair(layout)
+        if layout.cost >> shift < before >> shift:
+            for item, node in sorted(removed, key=lambda pair: (-pair[0].weight, pair[0].size)):
+                if item.node == OUT and not item.gang and layout.fits(item, node):
+                    layout.put(item, node)
+            fill(layout, NEVER)
         if layout.cost >= before:
             layout.restore(saved)
         return layout.cost < before
@@ -130,8 +213,13 @@ class Descent:
         wanted = (k for k in self.open_tiers() if focus in (None, k))
         found: dict[int, list[Item]] = {k: [] for k in (-1, *wanted)}
         last = len(self._shifts) - 1
+        admitted: dict[int, bool] = {}
         for item in self.layout.items:
             if item.node == OUT and not item.pinned:
+                if item.home == OUT and item.kind not in admitted:
+                    admitted[item.kind] = self.chains.admitted(item)
+                if item.home == OUT and not admitted[item.kind]:
+                    continue
                 for cost in {item.marginal_cost(), item.weight}:
                     if (tier := last - (cost.bit_length() - 1) // TIER_BITS) in found:
                         found[tier].append(item)

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..patterns.enumeration import loads_between
 from .cover import exact_cover
+from .enumeration import loads_between
 from .params import DEFAULT
 
 if TYPE_CHECKING:

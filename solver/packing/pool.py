@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..patterns.enumeration import assignments
+from .enumeration import assignments
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from ...encoders.topology_spread import SpreadGroup
     from ...framework.vocabulary.arrays import Ints
     from ..deadline import Deadline
-    from ..refill.blueprint import Sides
     from .params import PackingParams
+    from .side import Sides
 
 MILLION = 1_000_000
 

@@ -1,11 +1,7 @@
-"""From the values that tiers are to have to numbers of pods by class and node, and victims who leave.
+"""Pack nodes of few types so that tiers of placed pods reach given values, with all victims gone.
 
-    1. Sums say how many pods of each class go to each side (`solver.packing.quotas`).
-    2. The nodes of each side, all victims gone, are filled with them: in one go where that succeeds
-       (`solver.packing.best_fit`), else closely (`solver.packing.packer`).
-    3. Victims who have room again stay, the costliest first (`solver.refill.finish`).
-
-Nothing here is a proof: what comes out is completed, put in order and valued like every other solution.
+The aggregate relaxation chooses the pods of each side (`quotas`). Best fit (`best_fit`), or else exact fills
+(`packer`), assigns them to nodes.
 """
 
 from __future__ import annotations
@@ -13,19 +9,17 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ..deadline import Deadline, monotonic
-from ..refill.blueprint import sides_of
-from ..refill.finish import Finish
 from .best_fit import best_fit
 from .node_count import NodeCount
 from .packer import Packer
 from .params import DEFAULT
 from .quotas import quotas
-from .side import side_of, suits
+from .side import side_of, sides_of, suits
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -33,17 +27,9 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.vocabulary.arrays import Ints
     from ..backends import cpsat
-    from ..refill.blueprint import Sides
     from .params import PackingParams
     from .quotas import Quotas
-    from .side import Side
-
-
-class Packed(NamedTuple):
-    """Newcomers by (class, node), and victims who leave by class."""
-
-    counts: Mapping[tuple[int, int], int]
-    leaving: Mapping[int, int]
+    from .side import Side, Sides
 
 
 @dataclass(frozen=True)
@@ -81,11 +67,13 @@ class Packing:
         """Whether only room decides, and nodes that pods may use are alike once all victims have left."""
         if not suits(self.problem) or not self.sides.nodes or self.node_count.nodes is None:
             return False
+        if any(cls.served or not cls.bounded for cls in self.problem.classes):  # the counts must be bounds
+            return False
         return bool(np.logical_or.reduce(self.sides.nodes)[self.node_count.nodes].all())
 
     def plan(
         self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: Deadline
-    ) -> Packed | None:
+    ) -> Mapping[tuple[int, int], int] | None:
         """Look for a plan with tiers no worse than the values held, and as good as can be in some others.
 
         None where none was found: in time, or in so many fillings.
@@ -109,7 +97,7 @@ class Packing:
         plan, seconds = known
         counts: Counter[tuple[int, int]] = Counter()
         for s, (nodes, demand) in enumerate(zip(sides.nodes, plan.coming, strict=True)):
-            side = side_of(problem, nodes, plan, demand)
+            side = side_of(problem, nodes, plan.least, plan.most, demand)
             found = None if earlier else best_fit(side)
             if found is None:
                 found = self._packed(side, (self.seed, s, earlier), effort, until, seconds)
@@ -117,7 +105,7 @@ class Packing:
                 return None
             for n, standing in zip(np.flatnonzero(nodes).tolist(), found, strict=True):
                 counts.update({(c, n): int(standing[c]) for c in np.flatnonzero(standing).tolist()})
-        return self.restored(counts)
+        return counts
 
     def _quotas_of(
         self, held: Sequence[tuple[str, int]], names: Sequence[str], until: Deadline
@@ -146,12 +134,3 @@ class Packing:
     def tried(self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int) -> bool:
         """Whether a plan was looked for with these arguments."""
         return self._tries[(*held, *names, effort)] > 0
-
-    def restored(self, counts: Mapping[tuple[int, int], int]) -> Packed:
-        """Return who comes, by (class, node), and who leaves once those victims stay who have room."""
-        problem, sides = self.problem, self.sides
-        emptied = np.logical_or.reduce(sides.nodes)
-        gone = {v.index: v.size for v in problem.victims if emptied[v.node]}
-        finish = Finish(problem, sides, counts, gone)
-        finish.restore()
-        return Packed(+finish.counts, +finish.leaving)

@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.rules.groups import groups
 from ...models import tiers
 from ..backends.cpsat import new_solver
 from ..backends.interrupts import run_interruptibly
 from ..columns.assignment import assigned
 from ..columns.binding import bind_pods
 from ..columns.quotas import spread_out
+from ..columns.reading import type_round
 from ..columns.search import ColumnSearch
 from ..columns.shared_devices import Evictable
 from ..columns.slots import Slots
@@ -56,11 +58,20 @@ def share_out(state: SearchState) -> bool:
     return _plan(state, search, until)
 
 
+def has_few_types(state: SearchState) -> bool:
+    """Whether `fill_types` applies, and is not misled by ignoring pod groups."""
+    problem = state.problem
+    grouped = sum(len(group.pending) for group in groups(problem.cluster))
+    if problem.victims or 10 * grouped > len(problem.cluster.pending):
+        return False
+    return type_round(problem, state.params.columns.most_types, Evictable.STAY) is not None
+
+
 def fill_types(run: TierRun) -> None:
     """Bound the tiers of placed pods, and offer a plan, where nodes are of few types and nobody may leave."""
     state = run.state
     placing = {tiers.scheduled(level) for level in state.problem.levels}
-    if run.name not in placing or state.filled or state.interrupted or state.problem.victims:
+    if run.name not in placing or state.filled or state.interrupted or not has_few_types(state):
         return
     search = ColumnSearch.of(state.problem, state.params.columns, Evictable.STAY)
     if search is None or search.round.wants:

@@ -1,36 +1,32 @@
-"""Phases about who leaves each node: a bound, and plans near it, where few pods share a node."""
+"""Phases that generate columns of victim sets: a bound, and a starting point for local search."""
 
 from __future__ import annotations
 
+from random import Random
 from typing import TYPE_CHECKING
-
-from ..deadline import Deadline
-from ..ordering.decoding import counted
-from .refilling import concerns, offer
 
 if TYPE_CHECKING:
     from .tier_run import TierRun
 
+_ATTEMPTS = 4
+
 
 def count_departures(run: TierRun) -> None:
-    """Bound the tier by choices of who leaves each node."""
-    state, params = run.state, run.params
-    share = params.relaxation_share * run.until.remaining
-    until = Deadline.after(min(params.departures_limit, share))
-    bound = state.departing.bound(run.name, state.held, state.value(run.name), until)
-    if bound is not None:
-        state.tell(run.name, bound)
-        state.report_known(run.name)
+    """Bound a tier of evictions or violations."""
+    state, until = run.state, run.until.fraction(run.params.relaxation_share)
+    state.bound_by_victim_sets(run.name, state.held, state.value(run.name), until)
 
 
 def choose_departures(run: TierRun) -> None:
-    """Improve what leaves for pods that are all placed, by choosing who leaves each node."""
+    """Round the solution behind that bound, and let local search repair it."""
     state = run.state
-    if not concerns(run):
-        return
-    standing, _ = counted(state.problem, state.incumbent.best)
+    if any(
+        name.startswith("scheduled") for name in list(state.incumbent.valuation.by_name())[len(state.held) :]
+    ):
+        return  # the columns know only the pods of the tiers above
     until = run.until.fraction(run.params.departures_share)
-    tier = run.name, state.bound(run.name)
-    found = state.departing.plan(tier, state.held, standing, until)
-    if found is not None:
-        offer(run, found)
+    found = state.departing.plan(run.name, state.held, until.fraction(0.7))
+    for attempt in range(_ATTEMPTS):
+        if found is not None and not (until.expired or run.done()):
+            Random(attempt).shuffle(found[0])
+            state.local.adopt(*found, until)

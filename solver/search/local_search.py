@@ -6,29 +6,37 @@ from functools import cached_property
 from random import Random
 from typing import TYPE_CHECKING, Final
 
+from ...encoders import ENCODERS
 from ...models import tiers
-from ..backends.interrupts import run_interruptibly
+from ..backends.interrupts import on_interrupt
 from ..bounds.capacities import capacities_of
 from ..bounds.pool_relaxation import node_pools
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic
 from ..local.building import build_layout
-from ..local.construction import load, pack, repair
+from ..local.construction import Place, arrange, fill, load, pack
 from ..local.decoding import decode, node_in
+from ..local.filtering import COUNTED, Filters, uncounted_classes
 from ..local.items import OUT
 from ..local.search import Descent
 from ..ordering.decoding import complete, salvage
 from ..plans.apply import new_allocations
-from ..plans.objective import end_state, valuate
+from ..plans.objective import valuate
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
     from ..bounds.pool_relaxation import Selection
+    from ..local.items import Item
+    from ..local.layout import Layout
     from ..plans.outcome import Outcome
     from .state import SearchState
 
 # Moves without a gain after which a descent ends: a base, and a number for each pending pod.
 _PATIENCE: Final = 1_000
 _PATIENCE_PER_POD: Final = 3
+# Time slices for repacking; it stops at the first that gains little.
+_SLICES: Final = 6
 
 
 class LocalSearch:
@@ -43,7 +51,11 @@ class LocalSearch:
         pending = len(self._problem.cluster.pending)
         self._patience = min(_PATIENCE, state.decisions) + _PATIENCE_PER_POD * pending
         self._base: Outcome | None = None
+        self._exhausted: Outcome | None = None
+        self._packing: tuple[list[int], list[Item], int] | None = None
         self._offered = 0
+        self.started = False
+        self._filtered: set[int] = set()
         self._decoding_seconds = 0.0
 
     @property
@@ -62,17 +74,12 @@ class LocalSearch:
         return any(item.home == OUT and not item.pinned for item in self._descent.layout.items)
 
     @property
-    def started(self) -> bool:
-        """Whether the search has run."""
-        return self._base is not None
-
-    @property
     def complete(self) -> bool:
-        """Whether the search has run, and may move at least nine tenths of the pods that have a node."""
+        """Whether the search has run, and has counters for nine tenths of the pods that have a node."""
         if not self.started:
             return False
         pending = [i for i in self._descent.layout.items if i.home == OUT and i.region.nodes]
-        return 10 * sum(item.pinned for item in pending) <= len(pending)
+        return 10 * sum(i.pinned or i.kind in self._filtered for i in pending) <= len(pending)
 
     def covers(self, name: str) -> bool:
         """Whether a tier can be left to local search."""
@@ -81,31 +88,96 @@ class LocalSearch:
     @cached_property
     def _descent(self) -> Descent:
         start = monotonic()
-        end = end_state(self._problem.cluster, self._state.incumbent.best)
-        layout = build_layout(self._problem, self._names, end)
+        layout = build_layout(self._problem, self._names)
+        self._filter(layout, uncounted_classes(self._problem))
         self._decoding_seconds = 2 * (monotonic() - start) + 3 * self._state.validation_seconds
-        return Descent(layout, len(self._names), node_pools(self._problem).tolist(), self._random)
+        return Descent(
+            layout,
+            len(self._names),
+            node_pools(self._problem).tolist(),
+            self._random,
+            self._state.options.workers,
+        )
+
+    @cached_property
+    def _filters(self) -> Filters:
+        return Filters(self._problem)
+
+    def _filter(self, layout: Layout, classes: set[int]) -> None:
+        """Check more classes through the filters, together with the victims that could be in their way."""
+        problem, new = self._problem, classes - self._filtered
+        if not new:
+            return
+        related = (r for f in ENCODERS if f.name not in COUNTED for r in f.order_sensitive(problem))
+        victims = {v.index for r in related if r.carrier.index in new for v in r.victims}
+        victims |= {v.index for v in problem.victims if problem.cluster.pods[v.pod].pod.spec.resource_claims}
+        self._filtered |= new
+        for item in layout.items:
+            wanted = item.kind in (new if item.home == OUT else victims)
+            if wanted and not (item.rules and self._filters in item.rules.ties):
+                if item.node != OUT:
+                    layout.take(item)
+                item.join(self._filters)
+                if item.home != OUT:
+                    self._filters.change(item, item.home, -1)
+
+    def persist(self, until: Deadline) -> None:
+        """Search again and again until a search gains nothing; then wait for another incumbent."""
+        incumbent = self._state.incumbent
+        while self._exhausted is not incumbent.best and self.useful and not until.expired:
+            self._exhausted = incumbent.best
+            self.improve(until)
 
     def improve(self, until: Deadline) -> bool:
         """Search until it stalls, with more patience at each call; False if there was nothing to try."""
-        descent, fresh, moves = self._descent, self._base is None, self._descent.moves
+        descent, fresh, moves = self._descent, not self.started, self._descent.moves
         until = min(until, self._state.deadline.reserving(self._decoding_seconds))
         if until.expired:
             return False
-        if self._base is not self._state.incumbent.best:
-            self._base = best = self._state.incumbent.best
-            self._load([node_in(best, item) for item in descent.layout.items])
-            self._offered = descent.layout.cost
-        _, interrupted = run_interruptibly(lambda: self._search(until, fresh=fresh), descent.stop)
-        self._state.interrupted |= interrupted
+        self.started = True
+        self._follow_incumbent()
+        with on_interrupt(descent.stop):
+            self._search(until, fresh=fresh)
+        self._state.interrupted |= descent.stopped
         self._patience *= 2
         self._offer()
         return descent.moves > moves
+
+    def adopt(self, places: Iterable[Place], leaving: Mapping[int, int], until: Deadline) -> None:
+        """Offer the packing of a search that knows only capacity, after repairing it for all other rules.
+
+        `leaving` counts the victims by class.
+        """
+        descent, layout = self._descent, self._descent.layout
+        self._follow_incumbent()
+        saved, cost = layout.save(), layout.cost
+        with on_interrupt(descent.stop):
+            left = arrange(layout, places, leaving)
+            descent.place_all(left, self._patience // 2, until.fraction(0.5))
+            fill(layout, until)
+            self._set_floors(Deadline.after(0), len(self._names))
+            if left or (self.started and layout.cost > cost):
+                descent.run(self._patience // 2, until)
+        self._state.interrupted |= descent.stopped
+        if layout.cost > cost:
+            layout.restore(saved)
+        self._offer()
+
+    def _follow_incumbent(self) -> None:
+        layout, best = self._descent.layout, self._state.incumbent.best
+        if self._base is not best:
+            self._base = best
+            if any(item.pinned and item.node != node_in(best, item) for item in layout.items):
+                self._packing = None
+            self._load([node_in(best, item) for item in layout.items])
+            self._offered = layout.cost
 
     def _search(self, until: Deadline, *, fresh: bool) -> None:
         descent = self._descent
         if fresh:
             self._start(until)
+        if self._packing is not None:
+            self._finish_packing(until)
         descent.run(self._patience, until.fraction(0.6))
         for tier in range(len(self._names)):
             self._set_floors(until.fraction(0.3), tier + 1)
@@ -123,10 +195,31 @@ class LocalSearch:
         selection = self._ideal(until.fraction(0.5))
         if selection is None or descent.stopped or not descent.open_tiers():
             return
-        saved, cost = layout.save(), layout.cost
+        saved = layout.save()
         left = pack(layout, descent.chains, capacities_of(self._problem), selection, self._random, until)
-        descent.place_all(left, self._patience // 2, until.fraction(0.8))
-        repair(layout)
+        self._packing = layout.save(), left, sum([item.units for item in left])
+        layout.restore(saved)
+
+    def _finish_packing(self, until: Deadline) -> None:
+        """Place the pods that the packing has left over, and descend from it if it becomes the best layout.
+
+        A packing that is getting on well is kept without the extra victims, for the next search to continue.
+        """
+        assert self._packing is not None
+        descent, layout = self._descent, self._descent.layout
+        saved, cost = layout.save(), layout.cost
+        (nodes, left, first), self._packing = self._packing, None
+        layout.restore(nodes)
+        before = size = sum([item.units for item in left])
+        for _ in range(_SLICES):
+            last, size = size, descent.place_all(left, self._patience, until.fraction(0.2))
+            if not 0 < size <= 0.8 * last:
+                break
+        if 0 < size <= first / 4:
+            if size < before:
+                self._packing = layout.save(), list(left), first
+            descent.make_space(left, self._patience // 2, until.fraction(0.7))
+        fill(layout, until)
         descent.run(self._patience // 2, until)
         if layout.cost > cost:
             layout.restore(saved)
@@ -148,7 +241,9 @@ class LocalSearch:
         """Bound the first tiers, each given the layout's values of the tiers above."""
         values = self._values()
         for k, (name, value) in enumerate(values[:count]):
-            self._bound(name, values[:k], until, value)
+            if self._bound(name, values[:k], until, value) != value and not until.expired:
+                self._state.bound_by_victim_sets(name, values[:k], value, until)
+                self._bound(name, values[:k], until, value)
 
     def _bound(
         self, name: str, held: list[tuple[str, int]], until: Deadline, attained: int | None = None
@@ -165,12 +260,12 @@ class LocalSearch:
         return bound
 
     def _offer(self) -> None:
-        """Decode the layout if it has improved. Classes that the filters reject are pinned from then on."""
+        """Decode the layout if it has improved."""
         state, layout, start = self._state, self._descent.layout, monotonic()
         if layout.cost >= self._offered:
             return
         self._offered = layout.cost
-        tried = decode(self._problem, layout, state.incumbent.best)
+        tried = decode(self._problem, layout, self._filters, state.incumbent.best)
         if (outcome := tried.outcome()) is not None:
             value = valuate(self._problem.cluster, outcome, state.options.prefer, end=tried.end)
             state.incumbent.offer(outcome, value)  # decoding was its replay
@@ -178,24 +273,33 @@ class LocalSearch:
             chosen = new_allocations(self._problem.state, tried.end)
             kept = salvage(self._problem, tried.moves, chosen)
             state.offer(*complete(self._problem, kept, chosen, until=state.deadline))
-            self._pin({move.pod for move in tried.rejected})
+            self._restrict({move.pod for move in tried.rejected})
         self._base = state.incumbent.best
         self._decoding_seconds = monotonic() - start
         state.report_known(next((n for n in self._names if not state.closed(n)), self._names[-1]))
 
-    def _pin(self, pods: set[int]) -> None:
-        """Fix the classes of these pods, and their gangs, as the incumbent has them."""
-        layout = self._descent.layout
+    def _restrict(self, rejected: set[int]) -> None:
+        """Check the classes of rejected pods through the filters; pin those that were checked already."""
+        layout, nodes = self._descent.layout, self._descent.layout.save()
         pending = [item for item in layout.items if item.home == OUT]
-        kinds = {m.kind for i in pending if i.pod in pods for m in (i.gang.members if i.gang else (i,))}
+        again = [item for item in pending if item.pod in rejected and item.kind in self._filtered]
+        kinds = {m.kind for item in again for m in (item.gang.members if item.gang else (item,))}
         for item in pending:
             item.pinned |= item.kind in kinds
-        self._load(layout.save())
+        self._packing = None
+        self._filter(layout, {item.kind for item in pending if item.pod in rejected})
+        self._load(nodes)
         self._offered = layout.cost + 1
 
     def _load(self, nodes: list[int]) -> None:
-        """Load an assignment. Pinned pods, and the victims on their nodes, follow the incumbent."""
+        """Load an assignment. Pinned pods, partly placed trees and their victims follow the incumbent."""
         layout, best = self._descent.layout, self._state.incumbent.best
+        if self._filtered:
+            self._filters.prefer(best)
+        for tree in dict.fromkeys(i.gang for i in layout.items if i.gang and i.gang.leaves):
+            partly = 0 < sum(member.pod in best.placed for member in tree.members) < tree.quorum
+            for member in tree.members:
+                member.pinned |= partly
         taken = {node_in(best, item) for item in layout.items if item.pinned and item.home == OUT} - {OUT}
         for item in layout.items:
             if item.home in taken and item.pod in best.victims:

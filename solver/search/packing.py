@@ -6,10 +6,9 @@ from typing import TYPE_CHECKING
 
 from ...models import tiers
 from ..packing.node_count import Verdict
-from .refilling import offer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ..deadline import Deadline
     from .tier_run import TierRun
@@ -50,7 +49,12 @@ def _try(
         return
     found = filling.plan(held, below, effort, until)
     if found is not None:
-        offer(run, found)
+        _offer(run, found)
+
+
+def _offer(run: TierRun, counts: Mapping[tuple[int, int], int]) -> None:
+    places = [(node, (cls,)) for (cls, node), count in counts.items() for _ in range(count)]
+    run.state.local.adopt(places, {v.index: v.size for v in run.state.problem.victims}, run.until)
 
 
 def count_nodes(run: TierRun) -> None:
@@ -66,7 +70,7 @@ def count_nodes(run: TierRun) -> None:
             return
         answer = state.filling.node_count.decide(state.held, name, target, until)
         if answer.verdict is Verdict.ATTAINED:
-            offer(run, state.filling.restored(answer.counts))
+            _offer(run, answer.counts)
             return
         told &= answer.verdict is Verdict.REFUTED
         if told:

@@ -1,10 +1,7 @@
-"""The phases in which one tier is searched, in their order: for small models and for large ones.
+"""The phases of the search of one tier, in order, for small and for large models (docs/algorithms.md).
 
-Those of large models are in two lists: what needs no model comes first.
-
-A phase is a function of a `TierRun`. It leaves what it found in the search's incumbent, and ends at the run's
-deadline; where it has proven all tiers of the run it sets `settled`. A run ends as soon as its first tier is
-closed, so each phase may assume that the tier is open. docs/model.md describes each of them.
+A phase is a function of a `TierRun`. It may assume that the tier is open, records its results in the
+incumbent, and ends at the run's deadline. It sets `settled` if it has proven all tiers of the run.
 """
 
 from __future__ import annotations
@@ -12,13 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from ..backends.interrupts import run_interruptibly
+from ..backends.lp import new_interrupter
+from ..bounds.lp_relaxation import relaxed
 from ..deadline import Deadline
 from ..failures import contained
 from .columns import fill_types
 from .departing import choose_departures, count_departures
 from .improvement import improve
 from .packing import count_nodes, pack, pack_once
-from .refilling import refill
 from .state import Decoded
 from .tier_run import TierRun
 
@@ -50,30 +49,24 @@ def add_up(run: TierRun) -> None:
 def relax(run: TierRun) -> None:
     """Bound the tier by the linear relaxation."""
     state, params = run.state, run.params
-    bounding, model = state.bounding, state.model
-    _ = model.rows  # read first: what is left of the time counts from there
+    model = state.model
+    rows = model.rows  # read first: what is left of the time counts from there
     share = params.relaxation_share * run.until.remaining
     seconds = min(share, state.seconds_left - params.relaxation_reserve * model.reading_seconds)
     if seconds <= 0:
         return
-    bound = bounding.relax(run.name, seconds)
-    state.interrupted |= bounding.interrupted
-    if bound is not None:
-        state.tell(run.name, bound)
+    stopper, cost, goal = new_interrupter(), model.cost(run.name), model.goals[run.name]
+    least, interrupted = run_interruptibly(lambda: relaxed(rows, cost, seconds, stopper), stopper.interrupt)
+    state.interrupted |= interrupted
+    if least is not None:
+        state.tell(run.name, goal.terms.constant + (least if goal.sense == "min" else -least))
+    if (known := state.incumbent.bound(run.name, state.held_costs())) is not None:
+        model.bound(run.name, known)
 
 
-def attain(run: TierRun) -> None:
-    """Decide over enumerated patterns whether any plan attains the bound; lower it as long as none does."""
-    state, name = run.state, run.name
-    if state.bounding.interrupted or name.startswith("weight"):  # too many units to exclude one by one
-        return
-    until = run.until.fraction(run.params.attainment_share)
-    bound, solution = state.bounding.by_enumeration(name, state.value(name), state.bound(name), until)
-    state.tell(name, bound)
-    if solution is not None:
-        state.decode(solution, run.names)
-        # the incumbent may be better, or a cut may have added variables
-        state.hint([name])
+def search_locally(run: TierRun) -> None:
+    """Improve all tiers by local search, for as long as that gains."""
+    run.state.local.persist(run.state.deadline.fraction(run.params.local_share))
 
 
 def improve_briefly(run: TierRun) -> None:
@@ -82,26 +75,6 @@ def improve_briefly(run: TierRun) -> None:
     until = min(run.until, max(run.until.fraction(run.params.first_lns_share), least))
     if _has_neighbourhoods(run):
         improve(run, until, run.state.lns.stall_limit)
-
-
-def sharpen(run: TierRun) -> None:
-    """Bound the tier by attainment and column generation, decode the plans found, and tell the model."""
-    state, name = run.state, run.name
-    bounding = state.bounding
-    state.hint([name])
-    attain(run)
-    if not state.closed(name) and not bounding.interrupted:
-        bound, solution = bounding.by_columns(name, run.until.fraction(run.params.column_share))
-        if bound is not None:
-            state.tell(name, bound)
-        if solution is not None:
-            state.decode(solution, run.names)
-        attain(run)
-    state.interrupted |= bounding.interrupted
-    known = state.incumbent.bound(name, state.held_costs())
-    if known is not None:
-        state.model.bound(name, known)
-    state.report_known(name)
 
 
 def improve_small(run: TierRun) -> None:
@@ -133,10 +106,9 @@ SMALL_MODEL: Final[tuple[Phase, ...]] = (
     count_nodes,
     search_quickly,
     relax,
-    attain,
     pack,
     improve_briefly,
-    sharpen,
+    fill_types,
     pack,
     improve_small,
     search_to_the_end,
@@ -150,22 +122,19 @@ BEFORE_LARGE: Final[tuple[Phase, ...]] = (
     pack,
     fill_types,
     choose_departures,
-    refill,
+    search_locally,
 )
 
 LARGE_MODEL: Final[tuple[Phase, ...]] = (
     relax,
     improve_briefly,
-    sharpen,
     pack,
     search_for_a_share,
     improve_to_the_end,
 )
 
 
-COUNTING: Final = frozenset(
-    {pack_once, pack, count_nodes, count_departures, choose_departures, fill_types, refill}
-)
+COUNTING: Final = frozenset({pack_once, pack, count_nodes, count_departures, choose_departures, fill_types})
 """Phases that take all pods of a priority to be worth the same. Weighted rounds skip them."""
 
 

@@ -19,7 +19,6 @@ from ..deadline import Deadline, monotonic, peek
 from ..departures.search import Departing
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, RoundModel
-from ..model.solution import Solution
 from ..options import Progress
 from ..ordering.decoding import assign, complete, counted, ordered, salvage
 from ..ordering.sequencer import Sequencer
@@ -27,16 +26,16 @@ from ..packing.search import Packing
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome, dump
 from ..plans.replay import follow, inadmissible
-from ..refill.search import Refill, SideBySide, one_by_one
 from .incumbent import Incumbent
+from .local_search import LocalSearch
 from .sum_bounds import SumBounds
-from .tier_bounds import Bounding
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from ...encoders.problem import Problem
     from ...framework.state.state import State
+    from ..model.solution import Solution
     from ..options import ProgressCallback, SolveOptions
     from ..ordering.assignment import Assignment
     from ..plans.objective import ObjectiveVector
@@ -72,13 +71,8 @@ class SearchState:
         The tiers that are held, highest first, and at what value.
     sequencer : Sequencer
         Puts assignments in order.
-    slots, side_by_side
-        How many independent pieces of the search run at once, and what runs them.
     interrupted : bool
         Whether Ctrl-C was received.
-    finishing : float
-        Seconds that refill search took last, once its blocks were searched, until its plan was in order; 0
-        before that.
     filled : bool
         Whether nodes were filled by columns.
     watch : ProgressListener
@@ -93,10 +87,7 @@ class SearchState:
     progress: ProgressCallback | None
     start: float
     watch: ProgressListener = unwatched
-    slots: int = 1
-    side_by_side: SideBySide = one_by_one
     interrupted: bool = False
-    finishing: float = 0.0
     filled: bool = False
     held: list[tuple[str, int]] = field(default_factory=list)
     validation_seconds: float = field(default=0.0, init=False)
@@ -105,7 +96,6 @@ class SearchState:
     incumbent: Incumbent = field(init=False)
     sequencer: Sequencer = field(init=False)
     _model: RoundModel | None = field(default=None, init=False)
-    _bounding: Bounding | None = field(default=None, init=False)
     _lns: LargeNeighbourhoodSearch | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
@@ -142,30 +132,21 @@ class SearchState:
         return self._model
 
     @property
-    def bounding(self) -> Bounding:
-        """Relaxations of the model."""
-        if self._bounding is None:
-            self._bounding = Bounding(self.model, self.options, self.params)
-        return self._bounding
-
-    @property
     def lns(self) -> LargeNeighbourhoodSearch:
         """Large-neighbourhood search in the model."""
         if self._lns is None:
-            recombination = self.bounding.recombination
-            self._lns = LargeNeighbourhoodSearch(self.model, self.options, recombination, self.params.lns)
+            self._lns = LargeNeighbourhoodSearch(self.model, self.options, self.params.lns)
         return self._lns
 
     @cached_property
-    def refilling(self) -> Refill:
-        """Refill search in the problem."""
-        return Refill(self.problem, self.options.seed, self.slots, self.side_by_side, self.params.refill)
+    def local(self) -> LocalSearch:
+        """Local search, which needs no model."""
+        return LocalSearch(self)
 
     @cached_property
     def departing(self) -> Departing:
-        """Who leaves each node of the problem."""
-        solvers = partial(new_solver, self.options)  # no model is needed for it
-        return Departing(self.problem, self.options.seed, solvers, self.params.departures)
+        """Column generation over victim sets."""
+        return Departing(self.problem, self.params.departures)
 
     @cached_property
     def filling(self) -> Packing:
@@ -270,7 +251,7 @@ class SearchState:
         held = enumerate(self.held)
         broken = next((j for j, (n, value) in held if cost(n, value_of(n)) > cost(n, value)), None)
         if broken is not None:
-            self._model = self._bounding = self._lns = None
+            self._model = self._lns = None
             del self.held[broken:]
         for place, (name, value) in enumerate(self.held):
             if (now := value_of(name)) != value:
@@ -310,6 +291,14 @@ class SearchState:
         """Record a bound from the model: it holds given the tiers that the model holds."""
         self.incumbent.tell(name, bound, self.held_costs())
 
+    def bound_by_victim_sets(
+        self, name: str, held: Sequence[tuple[str, int]], value: int, until: Deadline
+    ) -> None:
+        """Bound a tier of evictions or violations, given the `held` values; stop if that reaches `value`."""
+        until = min(until, Deadline.after(self.params.departures_limit))
+        if (bound := self.departing.bound(name, held, value, until)) is not None:
+            self.incumbent.tell(name, bound, tuple(self.incumbent.cost(*pair) for pair in held))
+
     def held_costs(self) -> tuple[int, ...]:
         """Return the values of the tiers held, as costs."""
         return tuple(self.incumbent.cost(*held) for held in self.held)
@@ -320,12 +309,6 @@ class SearchState:
         completion = self.model.complete(*plan, goals, self.seconds_left)
         if completion is Completion.REFUSED and not self.moved():
             raise self.incumbent.contradiction("the model refuses a plan that passes every filter")
-
-    def follow(
-        self, counts: Mapping[tuple[int, int], int], leaving: Mapping[int, int], until: Deadline
-    ) -> None:
-        """Put newcomers and leavers in an order without the model, and offer what is admissible of them."""
-        self.put_in_order(assign(self.problem, Solution(counts, leaving, {})), until)
 
     def put_in_order(self, assignment: Assignment, until: Deadline) -> None:
         """Put an assignment in an order, and offer what is admissible of it."""

@@ -18,22 +18,19 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ...framework.rules.groups import groups
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import contained
 from ..ordering.decoding import complete, ordered
 from ..record import Record
-from ..refill.blueprint import loosely_tied
-from ..refill.search import SideBySide, one_by_one
 from ..warm import COLD, WarmStart
-from .columns import share_out, too_large
+from .columns import has_few_types, share_out, too_large
 from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
-from .local_search import LocalSearch
 from .params import SearchParams, default_params
 from .phases import BEFORE_LARGE, LARGE_MODEL, SMALL_MODEL, settle, take
-from .refilling import has_alone
 from .state import SearchState
 from .sum_bounds import bound_open_tiers
 from .tier_run import TierRun
@@ -58,22 +55,13 @@ class Search:
     start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
     watch: ProgressListener = unwatched
-    slots: int = 1
-    side_by_side: SideBySide = one_by_one
 
     def __post_init__(self) -> None:
         self.state = SearchState(
-            self.problem,
-            self.options,
-            self.params,
-            self.progress,
-            self.start,
-            self.watch,
-            self.slots,
-            self.side_by_side,
+            self.problem, self.options, self.params, self.progress, self.start, self.watch
         )
         self._record = Record(self.start)
-        self._local = LocalSearch(self.state)
+        self._local = self.state.local
         self._domains = DomainRelaxation(self.problem, self.options, self.params)
 
     @property
@@ -150,15 +138,15 @@ class Search:
         state = self.state
         if state.seconds_left <= 0 or share_out(state):
             return
-        if state.large and not loosely_tied(self.problem):  # otherwise the specialised searches go first
-            self._search_locally()
-        if not self._local.complete and self._may_stay():
+        # Placements on few node types are left to the exact packers first.
+        if state.large and not (state.leaves_out() and (state.filling.worthwhile or has_few_types(state))):
+            with contained():
+                if self._local.useful:
+                    self._local.improve(state.deadline.fraction(self.params.local_share))
+        if not self._local.complete and not (
+            state.large and all(map(state.closed, self.valuation.by_name()))
+        ):
             self._construct()
-
-    def _search_locally(self) -> None:
-        with contained():
-            if not self._local.started and self._local.useful:
-                self._local.improve(self.state.deadline.fraction(self.params.local_share))
 
     def _search_tiers(self) -> None:
         state, names = self.state, [t.name for t in self.valuation.tiers]
@@ -176,23 +164,6 @@ class Search:
         """Give the time that the tiers left unused to local search."""
         while self.state.large and self._local.useful and self._local.improve(self.state.deadline):
             pass
-
-    def _may_stay(self) -> bool:
-        """Whether a plan without evictions may be better than the best one.
-
-        It is not where every tier is closed, nor where the first open one is of costs and has a bound above
-        zero: without evictions it would be zero, so such a plan is worse in a tier above.
-        """
-        state, held = self.state, list[tuple[str, int]]()
-        if not state.large or state.interrupted or state.seconds_left <= 0:
-            return True
-        for tier in self.valuation.tiers:
-            if tier.name in PREFERENCES or (tier.sense == "max" and not state.closed(tier.name)):
-                return True
-            if not state.closed(tier.name):
-                return not self._add_up(tier.name, held, self.params.construction_share * state.seconds_left)
-            held.append((tier.name, tier.value))
-        return False
 
     def _add_up_open(self) -> None:
         """Bound the open tiers by sums once more, given the best plan's values above.
@@ -214,27 +185,10 @@ class Search:
         state.sum_bounds.of_open(state.incumbent, end, params.sums_limit)
         state.interrupted |= state.sum_bounds.interrupted
         if state.large and not state.interrupted:
-            self._count_departures(end)
-
-    def _add_up(self, name: str, held: Sequence[tuple[str, int]], seconds: float) -> int | None:
-        """Bound a tier by sums, the tiers above it held at the best plan's values."""
-        state = self.state
-        bound = state.sum_bounds.of(name, held, min(self.params.sums_limit, seconds))
-        state.interrupted |= state.sum_bounds.interrupted
-        if bound is not None:
-            state.incumbent.tell(name, bound, self.valuation.costs[: len(held)])
-        return bound
-
-    def _count_departures(self, until: Deadline) -> None:
-        """Bound the open tiers by who leaves each node, each given the best plan's values above."""
-        state, held = self.state, list[tuple[str, int]]()
-        for name, value in self.valuation.by_name().items():
-            end = min(Deadline.after(self.params.departures_limit), until)
-            if name not in PREFERENCES and not state.closed(name) and not until.expired:
-                bound = state.departing.bound(name, held, value, end)
-                if bound is not None:
-                    state.incumbent.tell(name, bound, self.valuation.costs[: len(held)])
-            held.append((name, value))
+            values = list(self.valuation.by_name().items())
+            for k, (name, value) in enumerate(values):
+                if name not in PREFERENCES and not state.closed(name):
+                    state.bound_by_victim_sets(name, values[:k], value, end)
 
     def _consider(self, outcome: Outcome) -> None:
         """Offer a candidate, or the part of it that can be repaired."""
@@ -254,6 +208,9 @@ class Search:
         until = Deadline.after(self._domains.share * state.seconds_left)
         if state.seconds_left <= 0 or not state.leaves_out():
             return
+        grouped = [pod for group in groups(self.problem.cluster) for pod in group.pending]
+        if self._local.complete and 2 * len(grouped) < len(self.problem.cluster.pending):
+            return  # it knows nothing of the other pods
         assignment = self._domains.plan(until)
         if assignment is not None:
             state.offer(*ordered(self.problem, state.sequencer, assignment, until))
@@ -272,10 +229,8 @@ class Search:
         if state.large:
             run = TierRun.before_model(state, names, k)
             take(run, BEFORE_LARGE)
-            if not run.done():
-                self._search_locally()
             local = state.decisions > self.params.huge_model and self._local.covers(run.name)
-            if run.done() or local or has_alone(run) or (state.filled and too_large(state)):
+            if run.done() or local or (state.filled and too_large(state)):
                 return settle(run, ())
         run = TierRun.of(state, names, k)
         return settle(run, LARGE_MODEL if run.large else SMALL_MODEL)

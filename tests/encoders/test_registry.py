@@ -63,7 +63,7 @@ ACQUAINTED = {
     ("solver.local.building", "encoders.eviction"): "the budgets that can bind",
     ("solver.local.coupling", "encoders.topology_spread"): "the same groups of carriers",
     ("solver.departures.kinds", "encoders.eviction"): "which victims may exceed their budgets",
-    ("solver.refill.blueprint", "encoders.topology_spread"): "the domains that constraints spread over",
+    ("solver.packing.side", "encoders.topology_spread"): "the domains that constraints spread over",
     ("solver.packing.quotas", "encoders.topology_spread"): "the domains that constraints spread over",
     ("solver.columns.quotas", "encoders.topology_spread"): "the rows of some constraints, cell by cell",
     (

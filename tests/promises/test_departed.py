@@ -11,8 +11,8 @@ from support.sweeps import few_or_all
 from kubestow.solver.departures.params import DepartureParams
 from kubestow.solver.departures.search import Departing
 
-EAGER = DepartureParams(most_pods=100.0, scarce=0.0, least_nodes=0, exchange_stall=2)
-"""Every round is large enough, and exchanges end soon."""
+EAGER = DepartureParams(most_pods=100.0, scarce=0.0)
+"""Victim sets are listed for every round."""
 
 ROUNDS = [
     *((tiny_refills, seed) for seed in range(60_000, 60_000 + few_or_all(8, 3_000))),

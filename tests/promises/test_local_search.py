@@ -26,6 +26,7 @@ from kubestow.framework.state.moves import Deallocate
 from kubestow.solver.api import solve_round
 from kubestow.solver.bounds.pool_relaxation import PoolRelaxation
 from kubestow.solver.deadline import NEVER, use_clock
+from kubestow.solver.packing.search import Packing
 from kubestow.solver.plans.objective import valuate
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import follow, inadmissible
@@ -50,7 +51,8 @@ TINY = (
 @pytest.mark.parametrize("seed", range(50000, 50000 + few_or_all(3, 150)))
 def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
     search_with(monkeypatch, quick_share=0.0, small_model=0)
-    monkeypatch.setattr(tier_search, "loosely_tied", lambda problem: False)
+    monkeypatch.setattr(tier_search, "has_few_types", lambda state: False)
+    monkeypatch.setattr(Packing, "worthwhile", False)
     snapshot = make(seed)
     if any(unsupported(build_cluster(snapshot))):
         pytest.skip("the profile is refused")

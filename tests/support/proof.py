@@ -15,10 +15,10 @@ PLENTY = 600.0
 OPTIONS = SolveOptions(workers=1, seed=0, time_limit=PLENTY)
 """One worker and a seed: the same run everywhere."""
 
-SHORT = replace(OPTIONS, time_limit=2)
+SHORT = replace(OPTIONS, work_limit=2)
 """Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
 
-HURRIED = replace(OPTIONS, time_limit=0.5)
+HURRIED = replace(OPTIONS, work_limit=0.5)
 """For what holds at any time limit: that no plan is worse than greedy's."""
 
 

@@ -3,18 +3,11 @@
 import numpy as np
 import pytest
 from ortools.math_opt.python import mathopt
-from support.proof import OPTIONS, PLENTY
+from support.proof import PLENTY
 
-from kubestow.encoders.build import build_problem
-from kubestow.framework.build import build_cluster
-from kubestow.instances.generators.generated import packing
-from kubestow.instances.manifests import snapshot_of
-from kubestow.models import tiers
 from kubestow.solver.backends.lp import LinearProgram
 from kubestow.solver.deadline import Deadline
-from kubestow.solver.model.round_model import Completion, RoundModel
 from kubestow.solver.packing.covering import Covering, Relaxation
-from kubestow.solver.search.tier_bounds import Bounding
 
 
 def break_down(*args, **kwargs):
@@ -62,14 +55,6 @@ def test_an_infeasible_program_has_no_solution():
     assert program.optimize(PLENTY) is None
 
 
-def bound_by_columns():
-    """Bound a round by patterns of its nodes, and by sums of shares."""
-    model = RoundModel(build_problem(build_cluster(snapshot_of(packing(3, 4, 1, 1.0, 0)))), OPTIONS)
-    name = tiers.scheduled(0)
-    assert model.complete({}, {}, [name], PLENTY) is Completion.COMPLETE
-    return Bounding(model, OPTIONS).by_columns(name, Deadline.after(PLENTY))[0]
-
-
 def nodes_of_a_covering():
     """Count nodes that hold two pods of one class or one of the other, after a first question."""
     patterns = np.array([[2, 0], [0, 1]], dtype=np.int8)
@@ -81,9 +66,8 @@ def nodes_of_a_covering():
     return None if found is None else round(found.nodes, 6)
 
 
-@pytest.mark.parametrize("search", [bound_by_columns, nodes_of_a_covering])
-def test_a_search_goes_on_where_glop_breaks_down_on_its_last_basis(search, request):
-    expected = search()
+def test_a_search_goes_on_where_glop_breaks_down_on_its_last_basis(request):
+    expected = nodes_of_a_covering()
     broken = request.getfixturevalue("worn_out")
-    assert search() == expected is not None
+    assert nodes_of_a_covering() == expected is not None
     assert broken

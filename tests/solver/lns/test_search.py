@@ -23,7 +23,6 @@ from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.submodel import Submodels
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.decoding import assign, complete, counted
-from kubestow.solver.search.tier_bounds import Bounding
 
 ROUNDS = {
     "pods that only need room": lambda: packing(
@@ -40,7 +39,7 @@ def search_of(documents, workers=1, params=DEFAULT):
     return (
         problem,
         model,
-        LargeNeighbourhoodSearch(model, model.options, Bounding(model, model.options).recombination, params),
+        LargeNeighbourhoodSearch(model, model.options, params),
     )
 
 

@@ -18,11 +18,11 @@ from kubestow.solver.decomposition.part_search import search_part
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.plans.objective import ObjectiveVector, TierValue
 from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.search import phases
 from kubestow.solver.search.domain_relaxation import DomainRelaxation
 from kubestow.solver.search.incumbent import Incumbent
 from kubestow.solver.search.state import SearchState
 from kubestow.solver.search.sum_bounds import SumBounds
-from kubestow.solver.search.tier_bounds import Bounding
 from kubestow.solver.search.tier_search import Search
 
 NAMES = (("placed", "max"), ("evicted", "min"), ("used", "min"))
@@ -157,21 +157,8 @@ def without_sums(monkeypatch, quick_share=0.0):
 
 def wrong_relaxation(monkeypatch):
     without_sums(monkeypatch)
-    right = Bounding.relax
-    monkeypatch.setattr(Bounding, "relax", lambda self, name, seconds: less(right(self, name, seconds)))
-
-
-def wrong_enumeration(monkeypatch):
-    without_sums(monkeypatch)
-    monkeypatch.setattr(Bounding, "relax", lambda self, name, seconds: None)
-    monkeypatch.setattr(Bounding, "by_enumeration", lambda self, name, value, bound, until: (value - 1, None))
-
-
-def wrong_columns(monkeypatch):
-    without_sums(monkeypatch)
-    monkeypatch.setattr(Bounding, "relax", lambda self, name, seconds: None)
-    monkeypatch.setattr(Bounding, "by_enumeration", lambda self, name, value, bound, until: (bound, None))
-    monkeypatch.setattr(Bounding, "by_columns", lambda self, name, until: (3, None))
+    right = phases.relaxed
+    monkeypatch.setattr(phases, "relaxed", lambda *given: right(*given) + 2)
 
 
 def wrong_search(monkeypatch):
@@ -220,8 +207,6 @@ def wrong_goal(monkeypatch):
         pytest.param(CROWDED, wrong_domains, "none", id="the relaxation to domains"),
         pytest.param(CROWDED, wrong_sums, "none", id="sums over the nodes"),
         pytest.param(CROWDED, wrong_relaxation, "none", id="the linear relaxation"),
-        pytest.param(CROWDED, wrong_enumeration, "none", id="enumerated patterns"),
-        pytest.param(CROWDED, wrong_columns, "none", id="column generation"),
         pytest.param(CROWDED, wrong_search, "none", id="CP-SAT's bound"),
         pytest.param(CROWDED, wrong_optimum, "none", id="CP-SAT's optimum"),
         pytest.param(ROOMY, wrong_goal, "pack", id="the trivial bound of a preference"),

@@ -63,11 +63,8 @@ ROWS = [
     pytest.param(phases.pack_once, None, {}, BEFORE, id="one try is to attain the bound, which no plan does"),
     pytest.param(phases.pack_once, 5, {}, (5, 5, False), id="and finds a plan where one attains it"),
     pytest.param(phases.fill_types, None, {}, (5, 5, False), id="columns bound and fill the nodes"),
-    pytest.param(phases.refill, None, {}, BEFORE, id="refill search is for tiers of victims"),
     pytest.param(phases.relax, None, {}, (4, 5, False), id="the linear relaxation bounds and finds no plan"),
-    pytest.param(phases.attain, None, {}, (5, 5, False), id="six is refuted and five is attained"),
     pytest.param(phases.improve_briefly, None, {}, (5, 6, False), id="a brief search finds a plan, no bound"),
-    pytest.param(phases.sharpen, None, {}, (5, 5, False), id="sharpening bounds and finds the plan"),
     pytest.param(phases.improve_small, 5, {}, (5, 5, False), id="a search ends where the bound is attained"),
     pytest.param(phases.search_to_the_end, None, {}, (5, 5, True), id="the whole model proves all tiers"),
     pytest.param(
@@ -111,7 +108,7 @@ def test_a_small_model_of_few_nodes_has_no_neighbourhoods(phase):
 @pytest.mark.parametrize("phase", [p for p in dict.fromkeys(EVERY) if p not in (phases.add_up, phases.relax)])
 def test_a_phase_after_ctrl_c_searches_nothing(phase):
     run = run_of(large=False)
-    run.state.interrupted = run.state.bounding.interrupted = True
+    run.state.interrupted = True
     phase(run)
     assert left_by(run) == BEFORE
     assert not run.open()

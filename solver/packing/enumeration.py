@@ -1,9 +1,7 @@
-"""All patterns of a node that leave little room: met in the middle.
+"""List the node patterns whose load lies in a narrow window, by meeting in the middle.
 
-A solution that has to fill nodes almost to the brim uses only patterns whose load lies in a narrow window in
-each resource. There are few of these, and they are listed: the variables of a block are split in two, all
-assignments of each half that fit are made, and pairs whose loads add up to one within the windows are found
-in a grid with cells as wide as the windows.
+The classes are split in two halves, and all assignments of each half that fit are listed. Pairs whose loads
+add up to one within the window are found in a grid with cells as wide as the window.
 
 Source: Horowitz and Sahni, Computing partitions with applications to the knapsack problem.
 """
@@ -15,65 +13,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...encoders.linear import HIGHEST
-
 if TYPE_CHECKING:
-    from ..backends.sparse_rows import Ints, Rows
-    from .node_types import NodeType
+    from ..backends.sparse_rows import Ints
 
 # Assignments of half a block, and pairs that may fit, beyond which nothing is listed; fewer where more rows
 # than this have a load of each.
 MOST_HALVES = 1_000_000
 MOST_PAIRS = 2_000_000
 FEW_ROWS = 4
-
-
-@dataclass(frozen=True)
-class Knapsacks:
-    """Local rows of a block that limit sums without negative terms.
-
-    Attributes
-    ----------
-    weights : ints, shape (rows, variables of the block)
-        Coefficients.
-    ceiling : ints, shape (rows,)
-        What each row allows.
-    """
-
-    weights: Ints
-    ceiling: Ints
-
-
-def knapsacks(rows: Rows, kind: NodeType) -> Knapsacks:
-    """Pick the knapsack rows of a type of blocks whose variables are not negative; there may be none."""
-    local = rows.subset(kind.local)
-    weights = _dense(local, kind)
-    chosen = (np.diff(local.literals.start) == 0) & (local.ceiling != HIGHEST)
-    chosen &= (weights >= 0).all(axis=1) & bool((rows.low[kind.first] >= 0).all())
-    return Knapsacks(weights[chosen], local.ceiling[chosen])
-
-
-def patterns_within(rows: Rows, kind: NodeType, known: Knapsacks, floor: Ints, most: int) -> Ints | None:
-    """List the assignments of a block that satisfy its local rows and leave little room in some.
-
-    Parameters
-    ----------
-    floor : ints, shape (rows of `known`,)
-        Least load in each knapsack row.
-    most : int
-        How many there may be.
-
-    Returns
-    -------
-    ints, shape (patterns, variables of the block), or None where they, or halves of them, are too many
-    """
-    low, high = rows.low[kind.first], rows.high[kind.first]
-    floor, room = np.maximum(floor, 0) - known.weights @ low, known.ceiling - known.weights @ low
-    found = loads_between(known.weights, high - low, floor, room, most)
-    if found is None:
-        return None
-    found = (found + low)[np.lexsort(found.T)]
-    return found[_hold(rows.subset(kind.local), kind, found)]
 
 
 def loads_between(weights: Ints, copies: Ints, floor: Ints, room: Ints, most: int) -> Ints | None:
@@ -195,25 +142,3 @@ def _pairs(ones: Ints, others: Ints, floor: Ints, room: Ints) -> tuple[Ints, Int
         found.append((one[good], other[good]))
     first, second = (np.concatenate(part) for part in zip(*found, strict=True))
     return first, second
-
-
-def _dense(local: Rows, kind: NodeType) -> Ints:
-    """Coefficients of local rows by place in the block."""
-    place = np.zeros(len(local.low), dtype=np.int64)
-    place[kind.first] = np.arange(len(kind.first))
-    found = np.zeros((len(local.floor), len(kind.first)), dtype=np.int64)
-    np.add.at(found, (local.terms.row, place[local.terms.column]), local.terms.value)
-    return found
-
-
-def _hold(local: Rows, kind: NodeType, patterns: Ints) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
-    """Return which patterns satisfy every local row that is in force."""
-    place = np.zeros(len(local.low), dtype=np.int64)
-    place[kind.first] = np.arange(len(kind.first))
-    good = np.ones(len(patterns), dtype=np.bool_)
-    for r, weights in enumerate(_dense(local, kind)):
-        columns, values = local.literals.of(r)
-        force = (patterns[:, place[columns]] == values).all(axis=1)
-        total = patterns @ weights
-        good &= ~force | ((total >= local.floor[r]) & (total <= local.ceiling[r]))
-    return good

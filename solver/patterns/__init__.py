@@ -1,1 +1,0 @@
-"""Patterns of what stands on one node: column generation, enumeration, recombination."""
