@@ -225,6 +225,10 @@ MOVED: Final[dict[str, str]] = {
     "solver.topology": "solver.plans.topology",
     "solver.vector": "solver.plans.objective",
     "solver.violating": "solver.plans.budget_violations",
+    "solver.decomposition.base": "solver.engines.base",
+    "solver.decomposition.engine": "solver.engines.engine",
+    "solver.decomposition.dask_engine": "solver.engines.dask_engine",
+    "solver.decomposition.shipping": "solver.engines.shipping",
 }
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 

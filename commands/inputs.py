@@ -415,7 +415,7 @@ def search_of(choices: Mapping[str, Any]) -> SolveOptions:
     given["limits"] = limits_of(choices) if "max_evictions" in choices else None
     search = SolveOptions(**{name: value for name, value in given.items() if value is not None})
     if search.engine != "local":
-        from ..solver.decomposition.engine import require_engine
+        from ..solver.engines.engine import require_engine
 
         require_engine(search)
     return search

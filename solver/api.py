@@ -287,8 +287,8 @@ class _Round:
         ):
             candidate = known
         try:
-            from .decomposition.engine import require_engine
             from .decomposition.search import search_round
+            from .engines.engine import require_engine
 
             require_engine(self._options)
             if not self._interrupted:

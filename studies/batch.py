@@ -12,8 +12,8 @@ from ..models.results.study import StudiedInstance, StudiedTier, Study
 from ..models.snapshot import Snapshot
 from ..planners.comparison.compare import compare, compared
 from ..solver.api import load_solver, solve_both
-from ..solver.decomposition.base import Lost
-from ..solver.decomposition.engine import engine_for
+from ..solver.engines.base import Lost
+from ..solver.engines.engine import engine_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ..models.errors import KubestowError
 from ..models.results.study import ERROR
-from ..solver.decomposition.base import Lost
-from ..solver.decomposition.engine import engine_for
+from ..solver.engines.base import Lost
+from ..solver.engines.engine import engine_for
 from .rows import failed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ..solver.decomposition.base import Work
+    from ..solver.engines.base import Work
     from ..solver.options import SolveOptions
     from .folder import StudyWriter
     from .plan import Run

@@ -20,7 +20,7 @@ from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
 from ..models.snapshot import Snapshot
 from ..solver.deadline import Deadline
-from ..solver.decomposition.shipping import pack
+from ..solver.engines.shipping import pack
 from .origins import digest_of
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ BEGUN: Final = "begun"
 
 
 def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved:
-    """Solve one run; the function that engines run (`solver.decomposition.base`)."""
+    """Solve one run; the function that engines run (`solver.engines.base`)."""
     report(BEGUN)
     load_solver()  # on a worker of Dask's it would take of the first run's time
     start = time.monotonic()

@@ -30,6 +30,8 @@ from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
 from ..bounds.pool_relaxation import PoolRelaxation
 from ..deadline import Deadline, OutOfTime, monotonic, peek
+from ..engines.base import Lost
+from ..engines.engine import engine_for
 from ..failures import contained, report
 from ..plans.objective import valuate
 from ..plans.outcome import Outcome
@@ -37,9 +39,7 @@ from ..search.incumbent import Incumbent
 from ..search.sum_bounds import bound_open_tiers
 from ..search.tier_search import Search
 from ..warm import COLD, WarmStart
-from .base import Lost
 from .components import Part, find_parts, merged
-from .engine import engine_for
 from .news import News
 from .outcomes import restrict, unite
 from .part_search import PartResult, Piece, Shared, in_part, search_part, unsearched_part

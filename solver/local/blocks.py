@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from ..decomposition.base import Lost
-from ..decomposition.engine import Processes, may_start_processes
+from ..engines.base import Lost
+from ..engines.engine import Processes, may_start_processes
 from ..work import metered
 from .items import OUT
 

@@ -12,7 +12,7 @@ import pytest
 import kubestow as ks
 from kubestow.encoders.family import Family
 from kubestow.framework.plugins.base import StaticFilter
-from kubestow.solver.decomposition.shipping import pack
+from kubestow.solver.engines.shipping import pack
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.pace import Pace
 from kubestow.studies.session import run_study

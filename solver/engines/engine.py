@@ -1,6 +1,6 @@
 """Where independent pieces of work run: here, in processes of this machine, or on a Dask cluster.
 
-What an engine is: `solver.decomposition.base`.
+What an engine is: `solver.engines.base`.
 """
 
 from __future__ import annotations
