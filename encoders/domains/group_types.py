@@ -1,6 +1,6 @@
 """Equivalent pod groups, which the domain-level model counts instead of distinguishing.
 
-Groups have the same type if their pending pods have equal requests, eligible nodes, quorum and topology key,
+Groups have the same type if their pending pods have equal requests, eligible nodes, quorum and topology keys,
 and the same ancestors that choose a domain. Swapping two such groups preserves all capacity constraints. A
 group with running members, or with constraints beyond capacity, is its own type.
 """
@@ -36,15 +36,12 @@ class GroupType:
         In index order.
     classes : tuple of PodClass
         The first group's pending members, which correspond one to one to those of the others.
-    key : str
-        The key whose domains they are counted by, empty for the cluster as one domain.
     chooser : Composite or None
         The nearest ancestor CompositePodGroup that chooses a domain.
     """
 
     groups: tuple[Group, ...]
     classes: tuple[PodClass, ...]
-    key: str
     chooser: Composite | None
 
     @property
@@ -98,24 +95,17 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
         name = (
             index if group.running else (),
             group.quorum,
-            _region_key(group, parents),
+            frozenset(key for each in (group, *parents) for key in each.topology_keys),
             None if chooser is None else chooser.index,
             tuple(shape for shape, _ in ordered),
         )
         known = found.get(name)
         if known is None:
             ours = tuple(cls for _, cls in ordered)
-            found[name] = GroupType((group,), ours, _region_key(group, parents), chooser)
+            found[name] = GroupType((group,), ours, chooser)
         else:
-            found[name] = GroupType((*known.groups, group), known.classes, known.key, chooser)
+            found[name] = GroupType((*known.groups, group), known.classes, chooser)
     return list(found.values())
-
-
-def _region_key(group: Group, parents: Collection[Composite]) -> str:
-    for each in (group, *parents):
-        if each.topology_keys:
-            return each.topology_keys[0]
-    return ""
 
 
 class _Shapes:

@@ -1,7 +1,7 @@
 """A relaxation that assigns pod groups to domains and aggregates capacity by domain.
 
-Let t be a group type with pending members (`domains.group_types`), and d a domain of its first required key
-(or else of its nearest ancestor's key, or else the whole cluster). count[t,d] counts its groups in d,
+Let t be a group type with pending members (`domains.group_types`), and d a joint domain of its own and its
+ancestors' required keys, or the whole cluster if there are none. count[t,d] counts its groups in d,
 stand[t,c] its scheduled groups with parent c (none outside trees), and members[k,d] the placed pods of its
 k-th class:
 
@@ -35,6 +35,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.measures.composite_rules import joint_domains
 from ...framework.rules.composites import above
 from ...framework.rules.groups import groups
 from ...framework.vocabulary.resources import CPU
@@ -70,6 +71,8 @@ class DomainMaster:
         Priority -> placed group members.
     single : dict
         Priority -> an upper bound on placed pods outside groups.
+    arrivals : list
+        The nodes and the newcomers of each domain, until `refine` has used them.
     """
 
     problem: Problem
@@ -80,6 +83,7 @@ class DomainMaster:
     standing: dict[tuple[int, int | None], Standing] = field(default_factory=dict)
     grouped: dict[int, Terms] = field(default_factory=dict)
     single: dict[int, int] = field(default_factory=dict)
+    arrivals: list[tuple[Bools, list[Newcomers]]] = field(default_factory=list)
     _type_of: dict[int, int] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -106,6 +110,32 @@ class DomainMaster:
             ]
             found += zip(groups, domains, strict=True)
         return found
+
+    def refine(self) -> None:
+        """Distribute the pods of overlapping domains, such as blocks and racks, over their intersections.
+
+        The capacity of each intersection then applies to all pods in it. This is tighter but larger.
+        """
+        arrivals, self.arrivals = self.arrivals, []
+        if not arrivals or np.sum([nodes for nodes, _ in arrivals], axis=0).max() <= 1:
+            return
+        cell_of = np.unique([nodes for nodes, _ in arrivals], axis=1, return_inverse=True)[1].reshape(-1)
+        inside: dict[int, list[Newcomers]] = {}
+        for nodes, newcomers in arrivals:
+            cells = np.unique(cell_of[nodes]).tolist()
+            shapes: dict[object, list[Newcomers]] = {}
+            for each in newcomers:
+                cls = each.cls
+                claims = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
+                shapes.setdefault(cls.index if claims else (cls.bounded, *cls.request), []).append(each)
+            for alike in shapes.values():
+                most = sum(each.upper * each.unit for each in alike)
+                parts = [self.model.new_int_var(0, most, "") for _ in cells]
+                self.model.add(sum(parts) == sum(each.variable * each.unit for each in alike))
+                for cell, part in zip(cells, parts, strict=True):
+                    inside.setdefault(cell, []).append(Newcomers(alike[0].cls, part, most, 1))
+        for cell, newcomers in inside.items():
+            Room(self.problem, self.model).add(cell_of == cell, newcomers, f"cell-{cell}", ())
 
     def exclude(self, model: cp_model.CpModel, together: Sequence[tuple[int, int]]) -> None:
         """Forbid, in a copy of the model, that groups like these are in these domains at the same time."""
@@ -163,6 +193,7 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
         for nodes, found in _place(master, t):
             arrivals.setdefault(nodes.tobytes(), []).extend(found)
             regions.setdefault(nodes.tobytes(), nodes)
+    master.arrivals = [(regions[name], found) for name, found in arrivals.items()]
     claims: dict[bytes, list[Claim]] = {}
     for claim in _trees(master, choices):
         regions.setdefault(claim.nodes.tobytes(), claim.nodes)
@@ -241,7 +272,7 @@ def _members(
 def _domains(problem: Problem, kind: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
     """Yield the domains that newcomers of a type can reach, with their nodes."""
     cluster = problem.cluster
-    ids = cluster.domains(kind.key).ids if kind.key else np.zeros(cluster.n_nodes, dtype=np.int32)
+    ids = joint_domains(cluster, kind.first, *above(cluster, kind.first))
     reach = np.any([cls.limit > 0 for cls in kind.classes], axis=0)
     for domain in np.unique(ids[reach & (ids >= 0) & within]).tolist():
         yield domain, np.asarray((ids == domain) & within)

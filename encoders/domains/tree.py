@@ -1,7 +1,7 @@
 """The constraints of `domains.master` that link groups to their ancestors.
 
 For each CompositePodGroup c with M (`minGroupCount`, 1 without a gang), with the literal stands[c], and
-in[c,D] for each domain D of its first required key that it may be in, where there is more than one:
+in[c,D] for each domain D of its required keys that it may be in, where there is more than one:
 
     Σ_D in[c,D] <= 1
     count[t,d] <= most·Σ in[c,D] over the D that share nodes with d    c the nearest such one above t
@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ...framework.measures.composite_rules import joint_domains
 from ...framework.rules.composites import Composite, composites
 from ..pod_groups import classes_of
 from ..terms import Terms
@@ -95,7 +96,7 @@ def _reach(problem: Problem, item: Composite) -> Bools:
 
 
 def _domains(problem: Problem, item: Composite, reach: Bools) -> Iterator[Bools]:
-    ids = problem.cluster.domains(item.topology_keys[0]).ids
+    ids = joint_domains(problem.cluster, item)
     for domain in np.unique(ids[reach & (ids >= 0)]).tolist():
         nodes = np.asarray(ids == domain)
         if may_take(problem, item, nodes):

@@ -93,10 +93,13 @@ def faults_of_domains(cluster: "Cluster", group: Group, where: Mapping[int, int]
 
 
 def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
-    """Number the nodes so that those that agree in all of the groups' topology keys are equal."""
+    """Number the domains of all the groups' topology keys together; `OFF_KEY` for a node that lacks one."""
     labels = np.zeros(cluster.n_nodes, dtype=np.int64)
     for key in (key for group in groups for key in group.topology_keys):
-        labels = np.unique(labels * (cluster.n_nodes + 1) + cluster.domains(key).ids, return_inverse=True)[1]
+        ids = cluster.domains(key).ids
+        keyed = (labels != OFF_KEY) & (ids != OFF_KEY)
+        labels[keyed] = np.unique((labels * cluster.n_nodes + ids)[keyed], return_inverse=True)[1]
+        labels[~keyed] = OFF_KEY
     return labels
 
 

@@ -3,7 +3,7 @@
     low_r <= Σ a_rj·x_j <= high_r        in force where every literal of the row holds
 
 Clauses, implications and at-most-one rows are linear rows over literals too, so one form serves relaxations
-(`solver.bounds.lp_relaxation`, `solver.patterns.column_generation`) and models of a part
+(`solver.bounds.lp_relaxation`) and models of a part
 (`solver.model.submodel`).
 """
 

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from functools import partial
+from math import gcd
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -92,6 +93,16 @@ def _by_gang_domains(problem: Problem, pools: Ints) -> Ints:
     return pools
 
 
+def _steps(problem: Problem) -> dict[str, int]:
+    """Return a divisor of every value of each placement tier: a gang without spare members comes whole."""
+    cluster, steps = problem.cluster, dict[str, int]()
+    for cls in problem.classes:
+        group, name = group_of(cluster, cls.pod), tiers.scheduled(cls.priority)
+        whole = group is not None and group.quorum >= len(group.running) + len(group.pending)
+        steps[name] = gcd(steps.get(name, 0), cls.size if whole else 1)
+    return steps
+
+
 def _stranded(problem: Problem) -> Bools:
     """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
@@ -126,6 +137,7 @@ class PoolRelaxation:
             *map(tiers.scheduled, problem.levels),
             *map(tiers.weight, problem.levels),
         }
+        self._steps = _steps(problem)
         self._values: Floats | None = None
         self._known: dict[Hashable, tuple[int, Floats | None]] = {}
 
@@ -138,7 +150,7 @@ class PoolRelaxation:
         if (name, *held) not in self._known:
             return None
         cost, self._values = self._known[name, *held]
-        return -cost if name in self._maximised else max(cost, 0)
+        return -cost - -cost % self._steps.get(name, 1) if name in self._maximised else max(cost, 0)
 
     def selection(self) -> Selection | None:
         """Return the solution behind the last bound."""

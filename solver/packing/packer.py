@@ -1,7 +1,7 @@
 """Packing: nodes filled one after another to an even share of the slack, the last few together.
 
     1. A node is filled from a pool of pods, large ones first: all subsets whose load leaves no more than the
-       node's share of the slack, by meeting in the middle (`solver.patterns.enumeration.loads_between`); the
+       node's share of the slack, by meeting in the middle (`solver.packing.enumeration.loads_between`); the
        one that leaves least.
     2. When few nodes are left, all patterns that leave no more than the slack are listed, and CP-SAT looks
        for a choice of them that takes every pod (`solver.packing.cover`).

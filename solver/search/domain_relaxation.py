@@ -130,10 +130,10 @@ class DomainRelaxation:
         if terms is None:
             return 0
         model.maximize(terms.expression())
-        result, solver = self._search(model, until)
+        result, _ = self._search(model, until)
         if result.infeasible:
             return -1
-        return int(solver.value(terms.expression())) if result.optimal else None
+        return result.bound
 
     def plan(self, until: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
@@ -157,12 +157,15 @@ class DomainRelaxation:
     def _plan(self, choices: _Choices, until: Deadline) -> Assignment | None:
         placed: Assignment | None = None
         for _ in range(self.params.domain_rounds):
-            chosen = self._choose(choices, until)
+            chosen = self._choose(choices, until.fraction(0.8))
             if chosen is None or until.expired:
                 return placed
-            placed, complete = self._expand(choices, chosen, until)
+            found, complete = self._expand(choices, chosen, until)
+            if placed is None or self._better(found, placed):
+                placed = found
             if complete:
                 return placed
+            choices.master.refine()
         return placed
 
     def _choose(self, choices: _Choices, until: Deadline) -> list[tuple[int, int]] | None:
@@ -174,7 +177,7 @@ class DomainRelaxation:
             if terms is None:
                 continue
             model.maximize(terms.expression())
-            result, solver = self._search(model, until)
+            result, solver = self._search(model, until.fraction(1 if level == min(master.grouped) else 0.6))
             if not result.found:
                 return None
             model.add(terms.expression() >= int(solver.value(terms.expression())))
@@ -244,10 +247,15 @@ class DomainRelaxation:
         """Solve a model by domains, anew with another seed whenever a try takes twice as long as the last."""
         size = max(1.0, len(model.proto.variables) / self.params.large_domain_model)
         seconds, seed = size * self.params.first_domain_try, self.options.seed
+        model = model.clone()
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
             solver = self._solver(model, min(until, Deadline.after(seconds)))
             solver.parameters.random_seed = seed
+            if (
+                model.proto.solution_hint.vars
+            ):  # few workers leave more time for CP-SAT's neighbourhood search
+                solver.parameters.num_workers = self.options.workers
             result = cpsat.solve(solver, model, if_infeasible="proof")
             if result.optimal or result.infeasible:
                 return result, solver
@@ -255,6 +263,10 @@ class DomainRelaxation:
                 best = result, solver
             if until.expired:
                 return best
+            if best[0].found and seed > self.options.seed:
+                model.clear_hints()
+                model.proto.solution_hint.vars.extend(range(len(model.proto.variables)))
+                model.proto.solution_hint.values.extend(cpsat.values(best[1]).tolist())
             seconds, seed = 2 * seconds, seed + 1
 
     def _solver(self, model: cp_model.CpModel, until: Deadline) -> cp_model.CpSolver:

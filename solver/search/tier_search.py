@@ -138,8 +138,7 @@ class Search:
         state = self.state
         if state.seconds_left <= 0 or share_out(state):
             return
-        # Placements on few node types are left to the exact packers first.
-        if state.large and not (state.leaves_out() and (state.filling.worthwhile or has_few_types(state))):
+        if state.large and not self._packs_exactly():
             with contained():
                 if self._local.useful:
                     self._local.improve(state.deadline.fraction(self.params.local_share))
@@ -147,6 +146,16 @@ class Search:
             state.large and all(map(state.closed, self.valuation.by_name()))
         ):
             self._construct()
+
+    def _packs_exactly(self) -> bool:
+        """Whether an exact method for the placements should run before local search."""
+        state = self.state
+        by_domains = self._mostly_grouped() and not self.problem.victims
+        return state.leaves_out() and (by_domains or state.filling.worthwhile or has_few_types(state))
+
+    def _mostly_grouped(self) -> bool:
+        cluster = self.problem.cluster
+        return 2 * sum(len(group.pending) for group in groups(cluster)) >= len(cluster.pending)
 
     def _search_tiers(self) -> None:
         state, names = self.state, [t.name for t in self.valuation.tiers]
@@ -208,8 +217,7 @@ class Search:
         until = Deadline.after(self._domains.share * state.seconds_left)
         if state.seconds_left <= 0 or not state.leaves_out():
             return
-        grouped = [pod for group in groups(self.problem.cluster) for pod in group.pending]
-        if self._local.complete and 2 * len(grouped) < len(self.problem.cluster.pending):
+        if self._local.complete and not self._mostly_grouped():
             return  # it knows nothing of the other pods
         assignment = self._domains.plan(until)
         if assignment is not None:

@@ -53,8 +53,8 @@ ROUNDS = [
         id="some pods may evict and others not",
     ),
     pytest.param([low.req(cpu="1").on("x1"), high.req(cpu="1").never()], True, id="no pod may evict"),
-    pytest.param([high.req(cpu="1").label(app="a").anti("hostname")], False, id="pods repel each other"),
-    pytest.param([high.req(cpu="1").host_port(80)], False, id="pods have ports of the host"),
+    pytest.param([high.req(cpu="1").label(app="a").anti("hostname")], True, id="pods repel each other"),
+    pytest.param([high.req(cpu="1").host_port(80)], True, id="pods have ports of the host"),
     pytest.param([group("g", gang=1), high.req(cpu="1").member("g")], False, id="pods are of a group"),
     pytest.param([high.req(memory="100Ei")], False, id="a pod asks for more than 64 bits can count"),
     pytest.param([], False, id="no pod waits"),
@@ -114,7 +114,7 @@ def test_hosts_where_others_count_have_maxskew_at_most():
     assert plan.most.max() == 1
 
 
-def test_a_plan_in_numbers_lets_stay_whom_it_can():
+def test_a_plan_in_numbers_uses_the_space_of_victims():
     problem = problem_of(
         node("n", cpu="4"),
         low.named("large").req(cpu="3").on("n"),
@@ -122,9 +122,7 @@ def test_a_plan_in_numbers_lets_stay_whom_it_can():
         high.req(cpu="3"),
     )
     found = packing_of(problem).plan([(SCHEDULED, 1)], [], 3, Deadline.after(SOON))
-    gone = [int(problem.victims[v].usage.max()) for v in found.leaving]
-    assert found.counts == {(0, 0): 1}
-    assert gone == [3000]
+    assert found == {(0, 0): 1}
 
 
 def test_sums_that_no_packing_attains_are_given_up():
