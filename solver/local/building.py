@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...encoders import ENCODERS
 from ...encoders.eviction import breakable
 from ...framework.measures.weights import weights_of
 from ...framework.rules.affinity import required_affinity
@@ -114,7 +113,7 @@ class _Builder:
             weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
             region, rules = self._region(self._mask(cls)), self._rules.get(cls.pod)
             priority = cls.priority if cls.preempts else NO_PRIORITY
-            pinned = not region.nodes or any(family.own_moves(self._problem, cls) for family in ENCODERS)
+            pinned = not region.nodes
             for pod in cls.pods:
                 cost = weight + leaders.get(pod, 0)
                 yield Item(pod, cls.index, need, size, cost, region, OUT, priority, rules, pinned=pinned)

@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Final
 
 from ...encoders import ENCODERS
 from ...framework.cycle.runtime import framework_for
+from ...framework.state.moves import Deallocate
 from ...framework.state.state import NO_ALLOCATIONS
 from ...framework.vocabulary import names
 from ..bounds.capacities import capacities_of
-from ..plans.apply import devices_for, devices_lacking, refused_devices
+from ..plans.apply import deallocate, devices_for, devices_lacking, refused_devices
 from ..work import MOVE, charge
 from .items import OUT, Tie
 
@@ -55,7 +56,8 @@ class Filters(Tie):
         self._devices: dict[tuple[int, int], Mapping[str, Allocation]] = {}  # last used, by pod and node
 
     def prefer(self, plan: Outcome) -> None:
-        """Try the devices of a plan before the allocator's own choice."""
+        """Deallocate what a plan does, and try its devices before the allocator's own choice."""
+        deallocate(self._cluster, self._state, [m.claim for m in plan.moves if isinstance(m, Deallocate)])
         for pod, node in plan.placed.items() if plan.allocations else ():
             claims = devices_lacking(self._cluster, self._initial, pod)
             self._devices[pod, node] = {

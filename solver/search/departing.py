@@ -29,4 +29,4 @@ def choose_departures(run: TierRun) -> None:
     for attempt in range(_ATTEMPTS):
         if found is not None and not (until.expired or run.done()):
             Random(attempt).shuffle(found[0])
-            state.local.adopt(*found, until)
+            run.local.adopt(*found, until)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property
+from random import Random
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -21,7 +22,7 @@ from ...framework.rules.groups import groups
 from ...models import tiers
 from ..backends import cpsat
 from ..backends.cpsat import cp_solver
-from ..deadline import Deadline
+from ..deadline import NEVER, Deadline
 from ..model.round_model import RoundModel
 from ..ordering.assignment import Assignment
 from ..ordering.components import relations_of
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ..options import SolveOptions
     from .params import SearchParams
+
+_STEP = 0.3  # seconds for one neighbourhood
 
 
 class _Choices:
@@ -177,11 +180,37 @@ class DomainRelaxation:
             if terms is None:
                 continue
             model.maximize(terms.expression())
-            result, solver = self._search(model, until.fraction(1 if level == min(master.grouped) else 0.6))
+            end = until.fraction(1 if level == min(master.grouped) else 0.6)
+            result, solver = self._search(model, end, enough=end.fraction(0.1))
             if not result.found:
                 return None
+            if not result.optimal:
+                solver = self._improve(master, model, solver, end)
             model.add(terms.expression() >= int(solver.value(terms.expression())))
         return master.chosen(solver)
+
+    def _improve(
+        self, master: DomainMaster, model: cp_model.CpModel, best: cp_model.CpSolver, until: Deadline
+    ) -> cp_model.CpSolver:
+        """Solve again and again for the domains around a few nodes, with all other counts fixed."""
+        random, counts, size = Random(self.options.seed), list(master.counts.values()), 2.0
+        domains, bound = np.array([count.nodes for count in counts]), best.best_objective_bound
+        nodes = np.flatnonzero(domains.any(axis=0)).tolist()
+        proper = domains[domains.sum(axis=1) < len(nodes)]
+        while not until.expired and best.objective_value < bound:
+            freed = proper[proper[:, random.choices(nodes, k=round(size))].any(axis=1)].any(axis=0)
+            fixed = np.flatnonzero(~domains[:, freed].any(axis=1)) if freed.any() else ()
+            part, solver = model.clone(), self._solver(model, min(until, Deadline.after(_STEP)))
+            for k in fixed:
+                part.add(counts[k].variable == best.value(counts[k].variable))
+            solver.parameters.num_workers, solver.parameters.random_seed = 1, random.getrandbits(30)
+            result = cpsat.solve(solver, part, if_infeasible="no_solution")
+            if _placing(result, solver) >= best.objective_value:
+                best = solver
+            if result.optimal and not len(fixed):
+                break
+            size = max(2.0, size * (1.02 if result.optimal else 0.9))
+        return best
 
     def _expand(
         self, choices: _Choices, chosen: list[tuple[int, int]], until: Deadline
@@ -243,30 +272,23 @@ class DomainRelaxation:
             cls, index=index, mask=np.asarray(cls.mask & nodes), limit=np.where(nodes, cls.limit, 0)
         )
 
-    def _search(self, model: cp_model.CpModel, until: Deadline) -> tuple[cpsat.Result, cp_model.CpSolver]:
-        """Solve a model by domains, anew with another seed whenever a try takes twice as long as the last."""
+    def _search(
+        self, model: cp_model.CpModel, until: Deadline, enough: Deadline = NEVER
+    ) -> tuple[cpsat.Result, cp_model.CpSolver]:
+        """Solve with restarts of doubling length; after `enough`, any solution ends them."""
         size = max(1.0, len(model.proto.variables) / self.params.large_domain_model)
         seconds, seed = size * self.params.first_domain_try, self.options.seed
-        model = model.clone()
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
             solver = self._solver(model, min(until, Deadline.after(seconds)))
             solver.parameters.random_seed = seed
-            if (
-                model.proto.solution_hint.vars
-            ):  # few workers leave more time for CP-SAT's neighbourhood search
-                solver.parameters.num_workers = self.options.workers
             result = cpsat.solve(solver, model, if_infeasible="proof")
             if result.optimal or result.infeasible:
                 return result, solver
             if best is None or _placing(result, solver) > _placing(*best):
                 best = result, solver
-            if until.expired:
+            if until.expired or (best[0].found and enough.expired):
                 return best
-            if best[0].found and seed > self.options.seed:
-                model.clear_hints()
-                model.proto.solution_hint.vars.extend(range(len(model.proto.variables)))
-                model.proto.solution_hint.values.extend(cpsat.values(best[1]).tolist())
             seconds, seed = 2 * seconds, seed + 1
 
     def _solver(self, model: cp_model.CpModel, until: Deadline) -> cp_model.CpSolver:

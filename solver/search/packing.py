@@ -54,7 +54,7 @@ def _try(
 
 def _offer(run: TierRun, counts: Mapping[tuple[int, int], int]) -> None:
     places = [(node, (cls,)) for (cls, node), count in counts.items() for _ in range(count)]
-    run.state.local.adopt(places, {v.index: v.size for v in run.state.problem.victims}, run.until)
+    run.local.adopt(places, {v.index: v.size for v in run.state.problem.victims}, run.until)
 
 
 def count_nodes(run: TierRun) -> None:

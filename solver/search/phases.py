@@ -66,7 +66,7 @@ def relax(run: TierRun) -> None:
 
 def search_locally(run: TierRun) -> None:
     """Improve all tiers by local search, for as long as that gains."""
-    run.state.local.persist(run.state.deadline.fraction(run.params.local_share))
+    run.local.persist(run.state.deadline.fraction(run.params.local_share))
 
 
 def improve_briefly(run: TierRun) -> None:

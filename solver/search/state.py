@@ -27,7 +27,6 @@ from ..plans.objective import valuate
 from ..plans.outcome import Outcome, dump
 from ..plans.replay import follow, inadmissible
 from .incumbent import Incumbent
-from .local_search import LocalSearch
 from .sum_bounds import SumBounds
 
 if TYPE_CHECKING:
@@ -137,11 +136,6 @@ class SearchState:
         if self._lns is None:
             self._lns = LargeNeighbourhoodSearch(self.model, self.options, self.params.lns)
         return self._lns
-
-    @cached_property
-    def local(self) -> LocalSearch:
-        """Local search, which needs no model."""
-        return LocalSearch(self)
 
     @cached_property
     def departing(self) -> Departing:

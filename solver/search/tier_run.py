@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ..deadline import Deadline
 from ..model.round_model import together
+from .local_search import LocalSearch
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -38,10 +39,13 @@ class TierRun:
     names: Sequence[str]
     until: Deadline
     large: bool
+    local: LocalSearch
     settled: bool = False
 
     @classmethod
-    def of(cls, state: SearchState, names: Sequence[str], k: int) -> TierRun:
+    def of(
+        cls, state: SearchState, names: Sequence[str], k: int, local: LocalSearch | None = None
+    ) -> TierRun:
         """Begin a run with the k-th tier and those that are searched together with it."""
         large = state.large or state.model.variables > state.params.small_model
         group = together(state.model.goals, names[k:], apart=large)
@@ -49,17 +53,33 @@ class TierRun:
         last = all(state.closed(name) for name in names[k + len(group) :])
         # in a large model, placing more pods may add evictions and so open them again
         last &= not (large and state.problem.victims and state.incumbent.valuation.tiers[k].sense == "max")
-        return cls(state, group, names[: k + len(group)], _until(state, last=last), large)
+        return cls(
+            state,
+            group,
+            names[: k + len(group)],
+            _until(state, last=last),
+            large,
+            local or LocalSearch(state),
+        )
 
     @classmethod
-    def before_model(cls, state: SearchState, names: Sequence[str], k: int) -> TierRun:
+    def before_model(
+        cls, state: SearchState, names: Sequence[str], k: int, local: LocalSearch | None = None
+    ) -> TierRun:
         """Begin a run of a large round through the phases that need no model.
 
         They look at all tiers of costs together, so that no time is kept for those below.
         """
         costs = {tier.name for tier in state.incumbent.valuation.tiers if tier.sense == "min"}
         last = all(name in costs or state.closed(name) for name in names[k:])
-        return cls(state, names[k : k + 1], names[: k + 1], _until(state, last=last), large=True)
+        return cls(
+            state,
+            names[k : k + 1],
+            names[: k + 1],
+            _until(state, last=last),
+            True,
+            local or LocalSearch(state),
+        )
 
     @property
     def params(self) -> SearchParams:

@@ -29,6 +29,7 @@ from ..warm import COLD, WarmStart
 from .columns import has_few_types, share_out, too_large
 from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
+from .local_search import LocalSearch
 from .params import SearchParams, default_params
 from .phases import BEFORE_LARGE, LARGE_MODEL, SMALL_MODEL, settle, take
 from .state import SearchState
@@ -61,7 +62,7 @@ class Search:
             self.problem, self.options, self.params, self.progress, self.start, self.watch
         )
         self._record = Record(self.start)
-        self._local = self.state.local
+        self._local = LocalSearch(self.state)
         self._domains = DomainRelaxation(self.problem, self.options, self.params)
 
     @property
@@ -235,10 +236,10 @@ class Search:
         """
         state = self.state
         if state.large:
-            run = TierRun.before_model(state, names, k)
+            run = TierRun.before_model(state, names, k, self._local)
             take(run, BEFORE_LARGE)
             local = state.decisions > self.params.huge_model and self._local.covers(run.name)
             if run.done() or local or (state.filled and too_large(state)):
                 return settle(run, ())
-        run = TierRun.of(state, names, k)
+        run = TierRun.of(state, names, k, self._local)
         return settle(run, LARGE_MODEL if run.large else SMALL_MODEL)

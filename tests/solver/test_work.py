@@ -5,12 +5,14 @@ from itertools import count
 import pytest
 
 import kubestow as ks
+from kubestow.instances.generators.generated import deployments
+from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import SolveOptions, solve
 from kubestow.solver.deadline import use_clock
 
 
 def test_an_unfinished_search_gives_the_same_plan_at_any_speed():
-    snapshot = ks.generate("production", 28, nodes=53, situation="zone-loss").snapshot
+    snapshot = snapshot_of(deployments(40, 1, demand=1.2))
     first = solve(snapshot, SolveOptions(work_limit=1))
     hours = count(step=3600)
     with use_clock(lambda: next(hours)):
