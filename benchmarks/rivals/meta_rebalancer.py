@@ -7,7 +7,7 @@ their domain. Disruption budgets only affect the order of the moves, which kubes
 import json
 import math
 import subprocess
-from collections import defaultdict
+from collections import Counter, defaultdict
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -20,7 +20,9 @@ from kubestow.framework.rules.spread import hard_constraints
 from kubestow.framework.runs.packing import first
 from kubestow.framework.state.moves import Move
 from kubestow.models.snapshot import Snapshot
+from kubestow.planners.disruption.rebalance.assignment import Relocations
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
+from kubestow.planners.disruption.rebalance.order import greedy_order
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
 from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.planners.disruption.rebalance.value import free_nodes
@@ -80,8 +82,12 @@ def _encode(at: Placement, mobility: Mobility) -> dict[str, Any]:
 
 
 def _ordered(at: Placement, mobility: Mobility) -> list[Move]:
-    """Move each pod to its target once it passes the filters there; the rest may take any node in use."""
+    """Order the moves. Without a complete order, pods that cannot reach their target take another."""
     original = {new: old for old, new in mobility.successors.items()}
+    leaving = tuple(sorted(original[pod] for pod in at.pods[at.moved]))
+    targets = Counter(zip(at.kind[at.moved].tolist(), at.node[at.moved].tolist(), strict=True))
+    if (order := greedy_order(at.problem, Relocations(leaving, targets))).done:
+        return order.moves
     state, moves, nodes = at.problem.state.copy(), list[Move](), np.arange(len(at.open))
     in_use, queue, exact = mobility.kept | np.isin(nodes, at.node), np.flatnonzero(at.moved).tolist(), True
     while queue:

@@ -9,6 +9,7 @@ import numpy as np
 
 from ...framework.rules.spread import hard_constraints
 from ...solver.local.items import OUT
+from ...solver.plans.topology import HOSTNAME
 from ...solver.work import MOVE, charge
 
 if TYPE_CHECKING:
@@ -21,9 +22,11 @@ if TYPE_CHECKING:
 
 # Repair steps without a gain, and the draws of an exchange that count as much as one failed repair.
 _PATIENCE: Final = 40
-_DRAWS: Final = 30
+_DRAWS: Final = 60
 # A repair that fails during construction costs a node.
 _CONSTRUCTION_PATIENCE: Final = 200
+# Share of the draws that keep all pods within their spread domains.
+_WITHIN_DOMAIN: Final = 0.9
 # Node sets whose total capacity is checked before an exchange is tried.
 _MOST_SETS: Final = 40
 
@@ -45,6 +48,11 @@ class NodeSelection:
         self.placement, self._kept = placement, kept
         self._prices, self._within_limits = prices, within_limits
         self._residents = np.bincount(placement.origin[placement.origin != OUT], minlength=len(kept))
+        cluster, classes = placement.problem.cluster, placement.problem.classes
+        keys = {rule.topology_key for cls in classes for rule in hard_constraints(cluster, cls.pod)} - {
+            HOSTNAME
+        }
+        self._domains = np.array([np.zeros(len(kept)), *(cluster.domains(key).ids for key in keys)]).T
 
     @property
     def cost(self) -> tuple[int, int]:
@@ -143,7 +151,7 @@ class NodeSelection:
         pods: Counter[bytes] = Counter({np.ones_like(at.open).tobytes(): len(at.node)})
         for mask, size in zip(at.allowed, sizes, strict=True):
             pods[mask.tobytes()] += size
-        supply, demand = [], []
+        supply, demand = [at.capacity], [np.zeros(len(at.capacity))]  # `_draw` uses these for one domain
         for key, _ in pods.most_common(_MOST_SETS):
             inside = np.frombuffer(key, dtype=np.bool_)
             confined = (
@@ -161,13 +169,17 @@ class NodeSelection:
         luck = random.exponential(size=len(failures)) * (1 + failures)
         nodes = np.flatnonzero(self.closable)
         nodes = nodes[np.argsort(luck[nodes] * (1 + residents[nodes]))]
+        near = np.ones_like(at.open)
+        if random.random() < _WITHIN_DOMAIN:
+            near &= (self._domains == self._domains[nodes[0]]).all(axis=1)
+            nodes, slack = nodes[near[nodes]], np.append(at.free @ (at.open & near), slack[len(at.free) :])
         similar = (supply[nodes[:_DRAWS]] > 0) == (supply[nodes[0]] > 0)
         closing = nodes[np.argsort(-similar.sum(axis=1), kind="stable")[: random.integers(1, 4)]].tolist()
         price, moves = prices[closing].sum(), residents[closing].sum()
         slack = slack - supply[closing].sum(axis=0)
         if price and (slack >= 0).all() and random.random() * (1 + failures[closing].max()) < 1:
             return closing, []
-        nodes, opening = np.flatnonzero(~at.open), list[int]()
+        nodes, opening = np.flatnonzero(~at.open & near), list[int]()
         if len(pods := np.flatnonzero(at.node == closing[0])):
             p = int(pods[random.integers(len(pods))])
             nodes = nodes[at.allowed[at.kind[p], nodes] & (prices[nodes] <= price)]

@@ -91,8 +91,8 @@ def rebalance(
     round_ = move_round(snapshot, wishes, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     rule = _rule(round_, problem, watch)
-    # Writing and replaying the answer takes about as long as everything up to here.
-    reserve = min(max(_WORDS_SHARE * options.time_limit, monotonic() - start), options.time_limit / 3)
+    # Polishing and replaying the answer takes a little longer than everything up to here.
+    reserve = min(max(_WORDS_SHARE * options.time_limit, 1.5 * (monotonic() - start)), options.time_limit / 3)
     limit = options.time_limit - reserve
     whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False

@@ -114,7 +114,7 @@ class MoveSearch:
                 state.closed(t.name) for t in state.incumbent.valuation.tiers if t.name in state.sums.goals
             ):
                 return
-            rest = until.reserving(1.2 * (monotonic() - start))
+            rest = until.reserving(2 * (monotonic() - start))  # for the next plan
             if rest.expired:
                 return
             selection.improve(patience, rest.fraction(0.3))
