@@ -251,6 +251,7 @@ def provision(
         The label with the name of a node's group; the templates' labels by default.
     """
     from ..instances.node_groups.node_pools import with_node_pools
+    from ..instances.node_groups.windows import linux_by_default
     from ..instances.what_if.apply import changed_by
     from ..models.inputs.purchases import MOST_OF_ALL, in_millionths
     from ..planners.capacity.provision.answer import provision as cheapest
@@ -263,8 +264,9 @@ def provision(
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, notes = with_node_pools(catalogue, cluster.snapshot)
+    catalogue, snapshot, os_notes = linux_by_default(catalogue, cluster.snapshot)
     found = cheapest(
-        cluster.snapshot,
+        snapshot,
         catalogue,
         changed_by,
         limit,
@@ -274,7 +276,7 @@ def provision(
         group_label=group_label,
         **hooks(progress),
     )
-    return Advice(noted(found, (*cluster.notes, *notes)))
+    return Advice(noted(found, (*cluster.notes, *notes, *os_notes)))
 
 
 @collected()
@@ -302,6 +304,7 @@ def consolidate(
         As in `solve`.
     """
     from ..instances.node_groups.node_pools import with_node_pools
+    from ..instances.node_groups.windows import linux_by_default
     from ..instances.what_if.apply import changed_by
     from ..planners.apply.execution import with_execution
     from ..planners.capacity.consolidate.answer import consolidate as cheapest_left
@@ -310,10 +313,11 @@ def consolidate(
     text("group_label", group_label)
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, notes = with_node_pools(catalogue, cluster.snapshot)
+    catalogue, snapshot, os_notes = linux_by_default(catalogue, cluster.snapshot, moving=True)
     found = cheapest_left(
-        cluster.snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
+        snapshot, catalogue, changed_by, moves, group_label, options, begin=begin, **hooks(progress)
     )
-    return Advice(noted(with_execution(found, cluster.snapshot), (*cluster.notes, *notes)))
+    return Advice(noted(with_execution(found, cluster.snapshot), (*cluster.notes, *notes, *os_notes)))
 
 
 def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue:

@@ -44,7 +44,7 @@ def _type(section: Section) -> Iterator[Offer]:
     labels = {
         "node.kubernetes.io/instance-type": name,
         **({"kubernetes.io/arch": architecture} if architecture else {}),
-        **({"kubernetes.io/os": systems[0]} if systems else {}),
+        **({"kubernetes.io/os": "linux" if "linux" in systems else systems[0]} if systems else {}),
     }
     for offering in offerings:
         price = offering.given(

@@ -119,3 +119,37 @@ def test_a_catalogue_with_short_offerings_and_no_pod_limit(tmp_path):
     selector = {"topology.kubernetes.io/zone": "b", "karpenter.sh/capacity-type": "spot"}
     purchase = provision(tmp_path, pods("web", 2, nodeSelector=selector), types).answer.purchase
     assert (purchase.scheduled, float(purchase.price)) == (2, 3)
+
+
+OS = "kubernetes.io/os"
+TERMS = {"nodeSelectorTerms": [{"matchExpressions": [{"key": OS, "operator": "NotIn", "values": ["linux"]}]}]}
+NOT_LINUX = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": TERMS}}
+MIXED = [
+    {"name": name, "operatingSystems": systems, "resources": {"cpu": "2"}, "offerings": [{"price": price}]}
+    for name, systems, price in (("w", ["windows"], 1), ("l", ["windows", "linux"], 10))
+]
+
+
+@pytest.mark.parametrize(
+    "more, price, note",
+    [
+        ([], 20, "no pod selects"),
+        (pods("iis", 1, affinity=NOT_LINUX), 21, "kept off Windows"),
+        ([pool()], 20, "no pod selects"),
+        ([pool(), *pods("iis", 1, nodeSelector={OS: "windows"})], 21, "kept off Windows"),
+        (pods("iis", 1, nodeSelector={"node.kubernetes.io/instance-type": "w"}), 21, "kept off Windows"),
+        ([pool(requirements=[AMD | {"key": OS, "values": ["windows"]}])], 2, None),
+    ],
+)
+def test_windows_is_bought_only_on_request(tmp_path, more, price, note):
+    result = provision(tmp_path, [*pods("web", 3), *more], MIXED)
+    assert (float(result.answer.purchase.price), result.answer.waiting) == (price, ())
+    assert [note in line for line in result.notes if "Windows" in line] == ([True] if note else [])
+
+
+def test_consolidation_does_not_replace_linux_with_windows(tmp_path):
+    cluster = nodes({OS: "linux", "node.kubernetes.io/instance-type": "l"}, a1=2)
+    cluster += pods("web", 1, nodeName="a1")
+    (tmp_path / "types.json").write_text(json.dumps(MIXED))
+    answer = kubestow.consolidate(snapshot_of(cluster), [str(tmp_path / "types.json")], workers=1).answer
+    assert float(answer.optimal.price) == 10
