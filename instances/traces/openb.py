@@ -110,6 +110,9 @@ def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) ->
     objects: list[Manifest] = [device_class(DRIVER, DRIVER)] if options.gpus == "devices" else []
     for node in nodes[: options.nodes]:
         objects += node.objects(options)
+    if options.gpus == "devices" and not any(node.gpus for node in nodes[: options.nodes]):
+        # An empty slice tells a cluster without GPUs from a dump that omits ResourceSlices.
+        objects += [resource_slice("no-gpus", node.name, DRIVER, devices=[]) for node in nodes[:1]]
     for pod in taken:
         objects += pod.objects(options)
     return objects

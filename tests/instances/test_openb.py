@@ -265,3 +265,10 @@ class TestTheTraceItself:
         )
         plan = solve(snapshot, SolveOptions(time_limit=10, workers=1))
         assert plan.vector() <= solve_greedy(snapshot).vector()
+
+
+def test_a_sample_without_gpus_is_not_an_incomplete_dump():
+    arguments = ["solve", "--format", "openb", str(NODES), str(PODS), "--format-options", "nodes=1"]
+    result = CliRunner().invoke(main, arguments)
+    assert "1 of 4 pods scheduled" in result.stdout
+    assert "kubectl" not in result.stderr
