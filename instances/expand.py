@@ -8,7 +8,7 @@ Sources: kubernetes pkg/controller/{deployment,replicaset,statefulset,job}.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain, count, islice
 
@@ -62,13 +62,13 @@ def expand_workload(objects: Objects, item: KubeObject) -> None:
         maker.make(maker.missing)
 
 
-def unexpanded_notes(objects: Objects) -> list[str]:
-    """Return a note if workloads should have pods but have none in the input."""
+def unexpanded_notes(objects: Objects, existing: Iterable[Pod]) -> list[str]:
+    """Return a note if workloads should have pods but own none of the existing ones."""
     workloads = (*objects.of(Deployment), *objects.of(StatefulSet), *objects.of(ReplicaSet), *objects.of(Job))
     if not workloads:
         return []
     owners: set[tuple[str, str, str]] = set()
-    for item in (*objects.of(Pod), *objects.of(ReplicaSet)):
+    for item in (*existing, *objects.of(ReplicaSet)):
         owner = item.metadata.controller
         if owner and (isinstance(item, Pod) or (item.namespace, item.kind, item.name) in owners):
             owners.add((item.namespace, owner.kind, owner.name))

@@ -166,7 +166,6 @@ def _assemble(
         ignored=dict(objects.ignored),
         notes=(
             *objects.notes(),
-            *(() if expand else unexpanded_notes(objects)),
             *(note for info in objects.of(SnapshotInfo) for note in info.notes),
         ),
         **stored,
@@ -179,5 +178,10 @@ def _assemble(
     return replace(
         snapshot,
         expanded=frozenset(pod.key for pod in pods[existing:]),
-        notes=(*snapshot.notes, *rejections, *unmodelled_fields(snapshot, objects.unknown.unmodelled)),
+        notes=(
+            *snapshot.notes,
+            *(() if expand else unexpanded_notes(objects, snapshot.pods)),
+            *rejections,
+            *unmodelled_fields(snapshot, objects.unknown.unmodelled),
+        ),
     )

@@ -83,6 +83,12 @@ def _is_finished(item: KueueWorkload | Job) -> bool:
     )
 
 
+def _is_queued(job: Job, pods: list[Pod]) -> bool:
+    """Whether a Job is suspended, or is a manifest that Kueue's webhook suspends on creation."""
+    created = job.metadata.uid or job.metadata.creation_timestamp or job.status.active or pods
+    return bool(job.spec.suspend or (marked(job, kueue.QUEUE) and not created))
+
+
 def _is_active(item: KueueWorkload) -> bool:
     return item.spec.active and not (
         _is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp
@@ -136,7 +142,7 @@ class _Index:
 
     def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[Demand]:
         job, stored = self._jobs.get(key), key == workload.key
-        if (workload.status.admission and pods) or (job and not stored and not job.spec.suspend):
+        if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
             return  # the job's controller has started
         if any(owner.kind == "Pod" for owner in workload.metadata.owner_references) and pods:
             return

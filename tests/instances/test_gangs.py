@@ -347,3 +347,13 @@ def test_kai_reads_topology_and_priority_from_a_stateful_set():
     ]
     assert len(solve(cluster, expand=True).to_dict()["bindings"]) == 2
     assert snapshot_of(cluster, expand=True).pods[0].priority == 100
+
+
+@pytest.mark.parametrize("uid, expand, placed", [("", False, 3), ("", True, 3), ("started", False, 0)])
+def test_kueue_suspends_a_job_manifest(uid, expand, placed):
+    manifest = job(3, {"podset-required-topology": RACK})
+    del manifest["spec"]["suspend"]
+    manifest["metadata"]["uid"] = uid
+    result = solve([*nodes(a1x=2, a2x=6), *queue(), manifest], expand=expand)
+    assert len(result.placed) == placed
+    assert any("--expand" in note for note in result.notes) == (not placed)
