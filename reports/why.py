@@ -211,8 +211,9 @@ def _headline(document: Mapping[str, Any]) -> str:
         if nearest["running"] >= nearest["needed"]:
             return f"The group runs in {where}, which has no capacity{limit} for one more."
         more = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
+        where = f"the best domain, {where}," if nearest["key"] else where
         return (
-            f"{nearest['needed']} pods must start together; the nearest, {where}, has capacity{limit} for "
+            f"{nearest['needed']} pods must start together; {where} has capacity{limit} for "
             f"{nearest['room']}{more}: {nearest['short']} short."
         )
     return f"{_sentence(core)}."

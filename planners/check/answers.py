@@ -28,6 +28,7 @@ from .exhaustive import MOST_NODES, places_any
 from .prices import fault_of_place, fault_of_price
 from .recount import faults_of_counting
 from .shapes import require_answer
+from .wording import current_wording
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -106,11 +107,12 @@ def _core(
     known = {reason.identity: reason for reason in reasons_of(subject)}
     core: list[Reason] = []
     rows = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
+    rows = [key if key in known else (*key[:3], current_wording(key[3])) for key in rows]
     if len({*rows}) < len(rows):
         yield Finding("each rule appears once", False, "a rule appears twice in the core")
         return
-    for row in document["core"]:
-        reason = known.get((row["kind"], row["object"], row["field"], row["text"]))
+    for key, row in zip(rows, document["core"], strict=True):
+        reason = known.get(key)
         claim = f"{row['object']}: {row['text']}"
         holds = reason is not None and _as_told(subject, reason, row)
         yield Finding(claim, holds, "looked up in the input")

@@ -52,7 +52,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
                 kind="claimReach",
                 object=f"ResourceClaim {claim.key}",
                 field="status.allocation.nodeSelector",
-                text=f"claim {claim.key} has devices that only some nodes reach",
+                text=f"claim {claim.key} is allocated devices on specific nodes",
                 lift=partial(_on_claim, claim.key, _everywhere),
             )
 
@@ -110,7 +110,7 @@ def _open(claim: ResourceClaim, *, tainted: bool) -> Iterator[Reason]:
                 kind="deviceTaint",
                 object=where,
                 field=f"{path}.tolerations",
-                text=f"claim {claim.key}, request {request.name} does not tolerate every taint of devices",
+                text=f"claim {claim.key}, request {request.name} does not tolerate some device taints",
                 lift=partial(_on_devices, claim.key, partial(_tolerant, request.name)),
                 facts={"claim": claim.key, "request": request.name},
             )

@@ -52,7 +52,7 @@ def _limits(subject: Subject) -> Iterator[Reason]:
     if limits.evictions is not None:
         given.append(("--max-evictions", f"at most {limits.evictions} evictions", {"evictions": None}))
     if limits.violations is not None:
-        words = f"at most {limits.violations} evictions against a budget"
+        words = f"at most {limits.violations} PodDisruptionBudget violations"
         given.append(("--max-violations", words, {"violations": None}))
     if limits.never:
         words = f"no eviction of {listed([str(pods) for pods in limits.never])}"
@@ -148,8 +148,7 @@ def _terminating(subject: Subject) -> Iterator[Reason]:
             kind="terminating",
             object=f"Pod {listed(keys)}",
             field="metadata.deletionTimestamp",
-            text=f"{'it is' if len(keys) == 1 else 'they are'} being deleted and still "
-            f"hold{'s' if len(keys) == 1 else ''} what {'it' if len(keys) == 1 else 'they'} had",
+            text="resources held by terminating pods",
             lift=partial(_without_pods, gone),
             facts={"pods": keys},
         )

@@ -117,7 +117,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             kind="nodeAffinity",
             object=where,
             field=path,
-            text=f"required node affinity {terms if terms.strip('()') else 'that asks for nothing'}",
+            text=f"required node affinity {terms if terms.strip('()') else 'with no requirements'}",
             lift=on_specs(subject.like(info), partial(_without_affinity, required)),
         )
         return
@@ -171,7 +171,7 @@ def _without_requirement(item: NodeSelectorRequirement, spec: PodSpec) -> dict[s
     expressions = tuple(each for each in term.match_expressions if each != item)
     fields = tuple(each for each in term.match_fields if each != item)
     if not expressions and not fields:
-        return _with_required(spec, None)  # a term that asks for nothing would match nothing
+        return _with_required(spec, None)  # a term with no requirements would match nothing
     shorter = term.model_copy(update={"match_expressions": expressions, "match_fields": fields})
     return _with_required(spec, required.model_copy(update={"node_selector_terms": (shorter,)}))
 

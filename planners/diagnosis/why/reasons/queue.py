@@ -58,7 +58,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             kind="schedulerName",
             object=f"Pod {info.key}",
             field="spec.schedulerName",
-            text=f"schedulerName {info.scheduler}, which no profile of the configuration has",
+            text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
             lift=on_specs(subject.like(info), lambda spec: {"scheduler_name": first}),
         )
 
@@ -87,7 +87,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             kind="podGroup",
             object=where,
             field="(all of its members)",
-            text=f"the group {group.key}, of which no member is tried: {group.waits}",
+            text=f"the group {group.key}, which is not ready for scheduling: {group.waits}",
             lift=on_specs(subject.keys, _by_itself),
         )
     if group.min_count is not None:

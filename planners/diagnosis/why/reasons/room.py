@@ -110,7 +110,7 @@ def _less(amounts: Mapping[str, Fraction], resource: str) -> dict[str, Fraction]
 
 
 def _slots(subject: Subject) -> Reason:
-    """Return the rule that a pod takes one of its node's slots; lifted, each node has some more of them."""
+    """Return the rule for the nodes' pod limits; lifting it raises them."""
     more = Fraction(len(subject.pods))
 
     def roomier(node: Node) -> Node:
@@ -125,6 +125,6 @@ def _slots(subject: Subject) -> Reason:
         kind="slot",
         object=subject.name,
         field="(every pod takes one)",
-        text="a pod takes one of its node's slots (allocatable pods)",
+        text="the node's pod limit (allocatable pods)",
         lift=lift,
     )

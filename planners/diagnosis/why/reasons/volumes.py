@@ -51,7 +51,7 @@ def _inline(info: PodInfo, volume: Volume) -> Iterator[Reason]:
     """Yield the rule that some disks serve one pod, or one node, at a time."""
     for word in ("gce_persistent_disk", "aws_elastic_block_store", "iscsi", "rbd", "azure_disk"):
         if getattr(volume, word, None) is not None:
-            yield _volume(info, volume, "volume", f"volume {volume.name} is a disk that is named directly")
+            yield _volume(info, volume, "volume", f"volume {volume.name} is an inline disk")
 
 
 def _volume(info: PodInfo, volume: Volume, kind: str, text: str) -> Reason:
@@ -92,7 +92,7 @@ def _of_claim(
             kind="volumeReach",
             object=f"PersistentVolume {behind.name}",
             field="spec.nodeAffinity",
-            text=f"volume {behind.name} of claim {name} is reached from some nodes only",
+            text=f"volume {behind.name} of claim {name} is restricted to specific nodes",
             lift=partial(_reached_everywhere, behind.name),
             facts={"volume": behind.name, "claim": claim.key},
         )
@@ -144,7 +144,7 @@ def _limits(snapshot: Snapshot) -> Iterator[Reason]:
             kind="volumeLimit",
             object="CSINode",
             field=f"spec.drivers[{name}].allocatable.count",
-            text=f"nodes attach so many volumes of driver {name} and no more",
+            text=f"volume attachment limit of driver {name}",
             lift=partial(_unlimited, name),
             facts={"driver": name},
         )
