@@ -1,0 +1,71 @@
+"""Functions of earlier releases, called through their released paths."""
+
+import math
+from dataclasses import replace
+
+import pytest
+from support.ecosystem import nodes, obj, pods
+
+from kubestow.api import legacy
+from kubestow.commands.inputs import notes_of, with_notes
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+from kubestow.instances.device_objects import device_class, resource_slice
+from kubestow.instances.manifests import snapshot_of
+from kubestow.solver.deadline import OutOfTime, until
+from kubestow.solver.device_relations import device_relations
+from kubestow.solver.model.interrupts import run_or_leave
+from kubestow.solver.volume_relations import volume_relations
+
+
+def test_notes():
+    snapshot = snapshot_of([*nodes(a1x=1), obj("v1", "ConfigMap", "c")])
+    assert notes_of(snapshot)[0].endswith("1 ConfigMap")
+    assert with_notes({"a": 1}, snapshot) == {"a": 1}
+    assert with_notes({"a": 1}, replace(snapshot, notes=("n",))) == {"a": 1, "notes": ["n"]}
+
+
+def test_until():
+    heard = []
+    until(math.inf, lambda *update: heard.append(update))("pods", 1, 2)
+    assert heard == [("pods", 1, 2)]
+    with pytest.raises(OutOfTime):
+        until(-math.inf)("pods")
+
+
+def test_run_or_leave(monkeypatch):
+    assert run_or_leave(lambda: 7, lambda: None) == 7
+    monkeypatch.setattr(legacy, "run_interruptibly", lambda work, stop: (work(), True))
+    with pytest.raises(KeyboardInterrupt):
+        run_or_leave(lambda: 7, lambda: None)
+
+
+def test_device_relations():
+    request = {"name": "gpu", "exactly": {"deviceClassName": "gpu", "adminAccess": True}}
+    objects = [
+        *nodes(a1x=2),
+        device_class("gpu", "gpu.example.com"),
+        resource_slice("s", "a1x", "gpu.example.com", devices=[{"name": "d"}]),
+        obj("resource.k8s.io/v1", "ResourceClaim", "c", devices={"requests": [request]}),
+        *pods("p", 2, resourceClaims=[{"name": "c", "resourceClaimName": "c"}]),
+    ]
+    problem = build_problem(build_cluster(snapshot_of(objects)))
+    assert problem.classes
+    assert device_relations(problem) == (list(problem.classes), [])
+    assert device_relations(build_problem(build_cluster(snapshot_of(nodes(a1x=1))))) == ([], [])
+
+
+def test_volume_relations():
+    storage = {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
+    objects = [*nodes(a1x=2), obj("storage.k8s.io/v1", "StorageClass", "local") | storage]
+    for name, modes in (("a", ["ReadWriteOnce", "ReadWriteMany"]), ("b", ["ReadWriteOnce"])):
+        spec, size = {"storageClassName": "local", "accessModes": modes}, {"storage": "1Gi"}
+        objects += [
+            obj("v1", "PersistentVolume", name, capacity=size, hostPath={"path": "/d"}, **spec)
+            | {"status": {"phase": "Available"}},
+            obj("v1", "PersistentVolumeClaim", name, resources={"requests": size}, **spec),
+            *pods(name, 1, volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": name}}]),
+        ]
+    problem = build_problem(build_cluster(snapshot_of(objects)))
+    a, b = problem.classes
+    assert list(volume_relations(problem)) == [(a, [a, b], []), (b, [a, b], [])]
