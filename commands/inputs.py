@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from ..solver.options import SolveOptions
 
 OPENB: Final = "openb"
+_COMBINE: Final = "to combine files, pass their folder"
 
 
 def complete_instance(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -304,7 +305,8 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[t
 
     how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
     how["scheduler_profiles"] = choices.get("scheduler_profiles")
-    for name in instance_names(arguments, choices):
+    names = instance_names(arguments, choices)
+    for name in names:
         start = time.monotonic()
         with progress_told() as progress:
             if wants_live(arguments, choices):
@@ -320,6 +322,8 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[t
                 cluster = _openb(arguments, choices, progress.watch)
             else:
                 cluster = load(name, **how, watch=progress.watch)
+        if len(names) > 1 and not cluster.snapshot.nodes:
+            tell(cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE}"])
         tell(cluster.name, cluster.notes)
         tell_read(cluster.snapshot)
         yield weighted(cluster, choices.get("weight_by")), time.monotonic() - start
@@ -360,7 +364,7 @@ def operation(
     """Load a command's only instance; yield it with the search and progress keywords for the API."""
     search = search_keywords(choices)
     if len(instance_names(arguments, choices)) > 1:
-        raise click.UsageError(f"{click.get_current_context().command.name} takes one INSTANCE")
+        raise click.UsageError(f"{click.get_current_context().command.name} takes one INSTANCE; {_COMBINE}")
     with before_a_plan():
         [(cluster, waited)] = clusters(arguments, choices)
         with observed(waited) as progress:

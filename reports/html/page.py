@@ -86,6 +86,7 @@ def round_page(
         "headlines": headlines(rounds),
         "conclusion": conclusion(rounds),
         "tiers": tier_rows(rounds),
+        "notes": rounds.notes,
     }
     if solved is None:
         data |= cluster_of_plans(plans)
@@ -114,7 +115,7 @@ def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
     facts = {
         "title": title,
         "conclusion": lines[0].removeprefix("ours:").strip() if lines else "",
-        "lines": lines[1:],
+        "lines": [line.replace("by name:", "For comparison, a drain in name order:") for line in lines[1:]],
         "notes": answer.notes or (),
         "body": groupby(body, lambda block: isinstance(block, str)),
     }

@@ -127,6 +127,12 @@ class Rounds:
     upgrade: Upgrade | None = None
 
     @property
+    def notes(self) -> list[str]:
+        """The notes of the document and its plans, each once."""
+        parts = (self.comparison, self.upgrade, *self.plans.values())
+        return list(dict.fromkeys(note for part in parts if part for note in part.notes))
+
+    @property
     def instance(self) -> str:
         """Name of the instance, as the document has it."""
         return next(iter(self.plans.values())).instance
