@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ..deadline import Deadline
@@ -39,8 +40,13 @@ class TierRun:
     names: Sequence[str]
     until: Deadline
     large: bool
-    local: LocalSearch
+    _local: LocalSearch | None
     settled: bool = False
+
+    @cached_property
+    def local(self) -> LocalSearch:
+        """The local search, created on first use: it does not apply to problems with moves."""
+        return self._local or LocalSearch(self.state)
 
     @classmethod
     def of(
@@ -59,7 +65,7 @@ class TierRun:
             names[: k + len(group)],
             _until(state, last=last),
             large,
-            local or LocalSearch(state),
+            local,
         )
 
     @classmethod
@@ -78,7 +84,7 @@ class TierRun:
             names[: k + 1],
             _until(state, last=last),
             True,
-            local or LocalSearch(state),
+            local,
         )
 
     @property
