@@ -91,8 +91,8 @@ def rebalance(
     round_ = move_round(snapshot, wishes, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     rule = _rule(round_, problem, watch)
-    # Polishing and replaying the answer takes a little longer than everything up to here.
-    reserve = min(max(_WORDS_SHARE * options.time_limit, 1.5 * (monotonic() - start)), options.time_limit / 3)
+    # For polishing, replaying and the caller's execution check, which scale like the work so far.
+    reserve = min(max(_WORDS_SHARE * options.time_limit, 2.5 * (monotonic() - start)), options.time_limit / 3)
     limit = options.time_limit - reserve
     whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
@@ -118,7 +118,7 @@ def rebalance(
         )
 
     def words() -> Rebalance:
-        until = Deadline(start if interrupted else start + limit + reserve / 2)
+        until = Deadline(start if interrupted else start + limit + reserve / 3)
         plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, until)
         return Rebalance(
             instance=snapshot.name,

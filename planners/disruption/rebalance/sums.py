@@ -30,7 +30,7 @@ from ....framework.vocabulary import names
 from ....models import tiers
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.capacities import capacities_of
-from ....solver.bounds.lp_relaxation import point
+from ....solver.bounds.lp_relaxation import point, relaxed
 from ....solver.bounds.sums import Sums
 from ....solver.plans.topology import HOSTNAME
 from ...packing.exclusion import exclusive_classes
@@ -45,6 +45,8 @@ if TYPE_CHECKING:
 
 #: Sets of nodes that classes cannot leave, at most: all nodes, and those of most pods.
 _MOST_SETS: Final = 40
+# Time that a linear relaxation gets even after the deadline.
+_LP_SECONDS: Final = 1.0
 # Rounded rows for each dimension.
 _ROUNDINGS: Final = 3
 # Moves that the most expensive node is worth in `relaxed`.
@@ -93,13 +95,24 @@ class MoveSums(Sums):
     def bound(self, name: str, held: Iterable[tuple[str, int]], solver: cp_model.CpSolver) -> int | None:
         """See `Sums`."""
         if self._mobility.goal != "spread" or self._mobility.waiting:
-            return super().bound(name, held, solver)
+            held = list(held)
+            bound = super().bound(name, held, solver)
+            return self._linear_bound(name, held) if bound is None and name in self.goals else bound
         if name == "spread":
             return self._least_squares[-1]
         if name == tiers.MOVES:
             wanted = dict(held)["spread"]
             return next((m for m, least in enumerate(self._least_squares) if least <= wanted), None)
         return None
+
+    def _linear_bound(self, name: str, held: Iterable[tuple[str, int]]) -> int | None:
+        goal, model = self.goals[name], self.model.clone()
+        self.hold(held, model)
+        rows, sign = rows_of(model), 1 if goal.sense == "min" else -1
+        cost = np.zeros_like(rows.low)
+        cost[[v.index for v in goal.terms.variables]] = goal.terms.coefficients
+        least = relaxed(rows, sign * cost, _LP_SECONDS)
+        return None if least is None else sign * least + goal.terms.constant
 
     @cached_property
     def _least_squares(self) -> list[int]:
@@ -126,7 +139,7 @@ class MoveSums(Sums):
         gains = np.abs(goal.terms.coefficients)
         cost[[v.index for v in goal.terms.variables]] = -_GAIN_WEIGHT * (gains / gains.max(initial=1))
         cost[[v.index for v in moves.variables]] += np.array(moves.coefficients, dtype=np.int64)
-        values = point(rows, cost, max(deadline.remaining, 1.0))
+        values = point(rows, cost, max(deadline.remaining, _LP_SECONDS))
         return {} if values is None else {n: round(values[v.index], 6) for n, v in self.free.items()}
 
     # -- free nodes --

@@ -50,6 +50,11 @@ def test_a_pod_of_a_remaining_node_makes_way():
     assert search(loaded("62", "62", "4")) == (1, 2, 1)
 
 
+def test_the_linear_relaxation_bounds_if_cp_sat_times_out(monkeypatch):
+    monkeypatch.setattr(MoveSums.__base__, "bound", lambda *_: None)
+    assert search(loaded("1111", "6", "221", "5"))[2] == 2
+
+
 def test_the_bound_counts_whole_pods():
     assert search(loaded(*"666666")) == (0, 0, 0)
 
