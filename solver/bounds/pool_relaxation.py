@@ -114,22 +114,17 @@ def _stranded(problem: Problem) -> Bools:
 class PoolRelaxation:
     """The relaxation of one problem whose amounts fit in 64 bits."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: Problem, pools: Ints | None = None) -> None:
         self._problem = problem
         self._program = IntegerProgram()
-        self._pools = _by_gang_domains(problem, node_pools(problem))
+        self._pools = _by_gang_domains(problem, node_pools(problem)) if pools is None else pools
         self._every = range(int(self._pools.max(initial=0)) + 1)
         self._costs: dict[str, Counter[int]] = defaultdict(Counter)
         self._placed = [self._add_class(cls) for cls in problem.classes]
         self._groups: dict[int, list[VictimClass]] = {}
         self._evicted = np.zeros(len(problem.victims), dtype=np.int64)
         self._add_victims()
-        self._add_weights()
-        self._add_anti_affinity()
-        self._add_host_ports()
-        self._add_gang_domains()
-        for group in spread_groups(problem, hard_constraints):
-            self._add_spread(group)
+        self._add_constraints()
         self._cuts = RoundingCuts(problem, self._pools, self._placed, self._evicted)
         self._program.rows += self._cuts.capacity_rows()
         self._maximised = {
@@ -159,8 +154,11 @@ class PoolRelaxation:
         placed = [float(values[list(variables.values())].sum()) for variables in self._placed]
         return Selection(placed, [(victims, float(values[x])) for x, victims in self._groups.items()])
 
+    def _held_rows(self, held: Sequence[tuple[str, int]]) -> list[Row]:
+        return [Row(self._costs[n], -v if n in self._maximised else v) for n, v in held if n in self._costs]
+
     def _least(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
-        rows = [Row(self._costs[n], -v if n in self._maximised else v) for n, v in held if n in self._costs]
+        rows = self._held_rows(held)
         zero = {
             x for row in rows if row.limit == 0 and min(row.terms.values(), default=0) > 0 for x in row.terms
         }
@@ -179,14 +177,26 @@ class PoolRelaxation:
             rows += cuts
         return best
 
-    def _add_class(self, cls: PodClass) -> dict[int, int]:
-        """Add the class's variable for each pool that it may use."""
+    def _add_constraints(self) -> None:
+        self._add_weights()
+        self._add_anti_affinity()
+        self._add_host_ports()
+        self._add_gang_domains()
+        for group in spread_groups(self._problem, hard_constraints):
+            self._add_spread(group)
+
+    def _add_class(self, cls: PodClass, copies: int = 1) -> dict[int, int]:
+        """Add a variable for each pool that the class may use; it may count equivalent classes too."""
         cluster = self._problem.cluster
         group = group_of(cluster, cls.pod)
         limits = np.bincount(self._pools, cls.limit) if group is None or group.waits is None else ()
-        found = {p: self._program.variable(min(cls.size, int(most))) for p, most in enumerate(limits) if most}
+        found = {
+            p: self._program.variable(copies * min(cls.size, int(most)))
+            for p, most in enumerate(limits)
+            if most
+        }
         if len(found) > 1:
-            self._program.rows.append(Row(dict.fromkeys(found.values(), 1), cls.size))
+            self._program.rows.append(Row(dict.fromkeys(found.values(), 1), copies * cls.size))
         for name in (tiers.scheduled(cls.priority), *([tiers.KEPT] if cls.pod in cluster.kept else [])):
             self._costs[name].subtract(found.values())
         return found

@@ -36,6 +36,8 @@ Place = tuple[int, "Sequence[int]"]
 def load(layout: Layout, nodes: Sequence[int]) -> None:
     """Put pinned items on the given nodes, and the other items if they have capacity and no conflict."""
     pairs = list(zip(layout.items, nodes, strict=True))
+    broken = {item.gang for item, node in pairs if item.gang and node == OUT != item.home}
+    pairs = [(item, OUT if item.gang in broken else node) for item, node in pairs]
     layout.restore([node if item.pinned or item.home != OUT else OUT for item, node in pairs])
     for item, node in pairs:
         if item.node != OUT or node == OUT or not item.region.has[node] or layout.repels(item, node):

@@ -185,16 +185,21 @@ class DomainRelaxation:
             if not result.found:
                 return None
             if not result.optimal:
-                solver = self._improve(master, model, solver, end)
+                solver = self._improve(master, model, solver, result.bound or 0, end)
             model.add(terms.expression() >= int(solver.value(terms.expression())))
         return master.chosen(solver)
 
     def _improve(
-        self, master: DomainMaster, model: cp_model.CpModel, best: cp_model.CpSolver, until: Deadline
+        self,
+        master: DomainMaster,
+        model: cp_model.CpModel,
+        best: cp_model.CpSolver,
+        bound: int,
+        until: Deadline,
     ) -> cp_model.CpSolver:
         """Solve again and again for the domains around a few nodes, with all other counts fixed."""
         random, counts, size = Random(self.options.seed), list(master.counts.values()), 2.0
-        domains, bound = np.array([count.nodes for count in counts]), best.best_objective_bound
+        domains = np.array([count.nodes for count in counts])
         nodes = np.flatnonzero(domains.any(axis=0)).tolist()
         proper = domains[domains.sum(axis=1) < len(nodes)]
         while not until.expired and best.objective_value < bound:

@@ -24,7 +24,7 @@ from ..plans.apply import new_allocations
 from ..plans.objective import valuate
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ..bounds.pool_relaxation import Selection
     from ..local.items import Item
@@ -148,11 +148,18 @@ class LocalSearch:
 
         `leaving` counts the victims by class.
         """
+        self._adopt(lambda: arrange(self._descent.layout, places, leaving), until)
+
+    def adopt_nodes(self, nodes: Mapping[int, int], until: Deadline) -> None:
+        """Do the same with the node of each placed pod, and `OUT` for each victim."""
+        self._adopt(lambda: self._load([nodes.get(i.pod, i.home) for i in self._descent.layout.items]), until)
+
+    def _adopt(self, start: Callable[[], list[Item] | None], until: Deadline) -> None:
         descent, layout = self._descent, self._descent.layout
         self._follow_incumbent()
         saved, cost = layout.save(), layout.cost
         with on_interrupt(descent.stop):
-            left = arrange(layout, places, leaving)
+            left = start() or []
             descent.place_all(left, self._patience // 2, until.fraction(0.5))
             fill(layout, until)
             self._set_floors(Deadline.after(0), len(self._names))
@@ -250,7 +257,7 @@ class LocalSearch:
     ) -> int:
         """Bound the tier below the `held` ones, and make the bound its floor."""
         incumbent = self._state.incumbent
-        given = tuple(incumbent.cost(*pair) for pair in held)
+        given = self._state.costs_of(held)
         wanted = incumbent.bound(name, given) != attained and not (until.expired or self._descent.stopped)
         if wanted and (found := self._state.pools.bound(name, held, until)) is not None:
             incumbent.tell(name, found, given)

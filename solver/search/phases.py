@@ -16,6 +16,7 @@ from ..deadline import Deadline
 from ..failures import contained
 from .columns import fill_types
 from .departing import choose_departures, count_departures
+from .gangs import decompose_by_domain
 from .improvement import improve
 from .packing import count_nodes, pack, pack_once
 from .state import Decoded
@@ -117,6 +118,7 @@ SMALL_MODEL: Final[tuple[Phase, ...]] = (
 BEFORE_LARGE: Final[tuple[Phase, ...]] = (
     add_up,
     pack_once,
+    decompose_by_domain,
     count_departures,
     count_nodes,
     pack,
@@ -134,7 +136,9 @@ LARGE_MODEL: Final[tuple[Phase, ...]] = (
 )
 
 
-COUNTING: Final = frozenset({pack_once, pack, count_nodes, count_departures, choose_departures, fill_types})
+COUNTING: Final = frozenset(
+    {pack_once, pack, count_nodes, count_departures, choose_departures, fill_types, decompose_by_domain}
+)
 """Phases that take all pods of a priority to be worth the same. Weighted rounds skip them."""
 
 

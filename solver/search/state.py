@@ -13,6 +13,7 @@ from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..backends.cpsat import new_solver
+from ..bounds.gang_relaxation import GangRelaxation, gang_relaxation
 from ..bounds.pool_relaxation import PoolRelaxation
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic, peek
@@ -114,6 +115,11 @@ class SearchState:
     def sum_bounds(self) -> SumBounds:
         """Bounds from rows summed over the nodes."""
         return SumBounds(self.problem, self.options)
+
+    @cached_property
+    def gangs(self) -> GangRelaxation | None:
+        """The relaxation by domains of gangs, if the round suits it."""
+        return gang_relaxation(self.problem, partial(new_solver, self.options), self.options.workers)
 
     @cached_property
     def pools(self) -> PoolRelaxation:
@@ -281,9 +287,13 @@ class SearchState:
             raise InternalError(f"a candidate plan fails its replay: {fault}", dump(cluster, outcome))
         self.validation_seconds = monotonic() - start
 
-    def tell(self, name: str, bound: int) -> None:
-        """Record a bound from the model: it holds given the tiers that the model holds."""
-        self.incumbent.tell(name, bound, self.held_costs())
+    def tell(self, name: str, bound: int, held: Sequence[tuple[str, int]] | None = None) -> None:
+        """Record a bound that holds given values of the tiers above; by default, those that are held."""
+        self.incumbent.tell(name, bound, self.costs_of(self.held if held is None else held))
+
+    def costs_of(self, values: Sequence[tuple[str, int]]) -> tuple[int, ...]:
+        """Return values of tiers as costs."""
+        return tuple(self.incumbent.cost(*pair) for pair in values)
 
     def bound_by_victim_sets(
         self, name: str, held: Sequence[tuple[str, int]], value: int, until: Deadline
@@ -291,11 +301,11 @@ class SearchState:
         """Bound a tier of evictions or violations, given the `held` values; stop if that reaches `value`."""
         until = min(until, Deadline.after(self.params.departures_limit))
         if (bound := self.departing.bound(name, held, value, until)) is not None:
-            self.incumbent.tell(name, bound, tuple(self.incumbent.cost(*pair) for pair in held))
+            self.tell(name, bound, held)
 
     def held_costs(self) -> tuple[int, ...]:
         """Return the values of the tiers held, as costs."""
-        return tuple(self.incumbent.cost(*held) for held in self.held)
+        return self.costs_of(self.held)
 
     def hint(self, goals: Sequence[str]) -> None:
         """Start the model from the best plan, unless that breaks what the model holds."""

@@ -149,10 +149,12 @@ class Search:
             self._construct()
 
     def _packs_exactly(self) -> bool:
-        """Whether an exact method for the placements should run before local search."""
+        """Whether an exact method should run before local search."""
         state = self.state
         by_domains = self._mostly_grouped() and not self.problem.victims
-        return state.leaves_out() and (by_domains or state.filling.worthwhile or has_few_types(state))
+        return state.gangs is not None or (
+            state.leaves_out() and (by_domains or state.filling.worthwhile or has_few_types(state))
+        )
 
     def _mostly_grouped(self) -> bool:
         cluster = self.problem.cluster
@@ -218,8 +220,10 @@ class Search:
         until = Deadline.after(self._domains.share * state.seconds_left)
         if state.seconds_left <= 0 or not state.leaves_out():
             return
-        if self._local.complete and not self._mostly_grouped():
-            return  # it knows nothing of the other pods
+        if (self._local.complete and not self._mostly_grouped()) or (
+            state.large and self.problem.victims and state.gangs
+        ):
+            return  # it knows neither the other pods nor victims
         assignment = self._domains.plan(until)
         if assignment is not None:
             state.offer(*ordered(self.problem, state.sequencer, assignment, until))

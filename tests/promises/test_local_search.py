@@ -1,6 +1,7 @@
 """Local search, the pool relaxation and the final passes, on rounds of every constraint family."""
 
 from dataclasses import replace
+from functools import partial
 from itertools import count
 from random import Random
 
@@ -24,6 +25,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import unsupported
 from kubestow.framework.state.moves import Deallocate
 from kubestow.solver.api import solve_round
+from kubestow.solver.backends.cpsat import new_solver
+from kubestow.solver.bounds.gang_relaxation import gang_relaxation
 from kubestow.solver.bounds.pool_relaxation import PoolRelaxation
 from kubestow.solver.deadline import NEVER, use_clock
 from kubestow.solver.packing.search import Packing
@@ -63,11 +66,13 @@ def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, see
 @pytest.mark.parametrize("seed", range(60000, 60000 + few_or_all(5, 200)))
 def test_the_exhaustive_optimum_never_beats_a_pool_bound(make, seed):
     cluster = build_cluster(make(seed))
-    best, pools, held = best_plan(cluster, "none").tiers, PoolRelaxation(build_problem(cluster)), []
+    best, problem, held = best_plan(cluster, "none").tiers, build_problem(cluster), []
+    relaxations = [PoolRelaxation(problem), gang_relaxation(problem, partial(new_solver, OPTIONS), 1)]
     for tier in valuate(cluster, Outcome()).tiers:
         value = best.get(tier.name, (None, 0))[1]
-        bound = pools.bound(tier.name, held, NEVER)
-        assert bound is None or (value <= bound if tier.sense == "max" else value >= bound), tier.name
+        for relaxation in filter(None, relaxations):
+            bound = relaxation.bound(tier.name, held, NEVER)
+            assert bound is None or (value <= bound if tier.sense == "max" else value >= bound), tier.name
         held.append((tier.name, value))
 
 
