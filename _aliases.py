@@ -233,6 +233,9 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
+    "solver.departures.lagrangian:Prices": "DualValues",
+    "solver.columns.type_relaxation:Worth": "Objective",
+    "solver.columns.dive:worth": "total_weight",
     "solver.departures.master:MasterSolution": "solver.colgen.master:MasterSolution",
     "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LinearSolution",
     "commands.study_report:is_study": "api.reporting:is_study",

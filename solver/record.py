@@ -1,4 +1,4 @@
-"""What a search knew when: value and bound of every tier, each time that one of them changed."""
+"""The search history: each change of a tier's value or bound."""
 
 from __future__ import annotations
 
@@ -14,19 +14,11 @@ if TYPE_CHECKING:
     from ..models.plan import Tier
 
 MOST_POINTS: Final = 64
-"""Points of one tier that a plan has at most."""
+"""Maximum number of points per tier in a plan."""
 
 
 class Record:
-    """Collects points while a search runs.
-
-    Parameters
-    ----------
-    start : float
-        The second 0, by the clock.
-    clock : callable
-        Seconds, monotonic.
-    """
+    """Collects points during a search, in seconds since `start` on a monotonic `clock`."""
 
     def __init__(self, start: float, clock: Callable[[], float] = monotonic) -> None:
         self._start = start
@@ -34,7 +26,7 @@ class Record:
         self._points: dict[str, list[SearchPoint]] = defaultdict(list)
 
     def note(self, known: Mapping[str, tuple[int, int | None]]) -> None:
-        """Add a point for each tier whose value or bound is another one than before, all of one moment."""
+        """Add a point, with one timestamp, for each tier whose value or bound changed."""
         seconds = round(self._clock() - self._start, 3)
         for tier, (value, bound) in known.items():
             found = self._points[tier]
@@ -42,16 +34,12 @@ class Record:
                 found.append(SearchPoint(seconds=seconds, tier=tier, value=value, bound=bound))
 
     def points(self) -> tuple[SearchPoint, ...]:
-        """Return what was noted, thinned, tier by tier."""
+        """Return the thinned points, tier by tier."""
         return tuple(point for found in self._points.values() for point in thinned(found))
 
 
 def thinned(points: Sequence[SearchPoint], most: int = MOST_POINTS) -> list[SearchPoint]:
-    """Return at most so many points of a tier.
-
-    If there are too many, the first one is kept, and the last one within each of `most` - 1 equal slices of
-    time.
-    """
+    """Keep at most `most` points: the first, and the last in each of `most` - 1 equal time slices."""
     if len(points) <= most:
         return list(points)
     first, *others = points
@@ -63,19 +51,9 @@ def thinned(points: Sequence[SearchPoint], most: int = MOST_POINTS) -> list[Sear
 def progress_of(
     points: Iterable[SearchPoint], tiers: Sequence[Tier], seconds: float
 ) -> tuple[SearchPoint, ...]:
-    """Return the points that a plan has: those of the tiers in which there was something to find.
+    """Return a plan's history, omitting tiers that were proven from the start.
 
-    The last point of each is what the plan says of the tier, at the end of the search. A tier of which
-    everything was known from the beginning has none.
-
-    Parameters
-    ----------
-    points : iterable of SearchPoint
-        In the order of time for each tier.
-    tiers : sequence of Tier
-        Those of the plan.
-    seconds : float
-        When the search ended.
+    `points` are chronological within each tier. Each tier ends with its final value and bound at `seconds`.
     """
     by_tier: dict[str, list[SearchPoint]] = defaultdict(list)
     for point in points:

@@ -1,17 +1,13 @@
 """Warm starts: reuse of one round's results in a similar round.
 
-In a simulation, and in variants of one instance, most objects of a round are those of the round before it.
-Three things are used again, each only as far as it can be seen to hold:
+Successive rounds of a simulation, and variants of one instance, share most objects. They reuse:
 
-- *The index.* What it says of a pod whose object is the same is not worked out again (`Cluster`, `like`).
-- *The plan.* Its steps are brought to the new round by name. They are a candidate like any other: the search
-  follows them, keeps the part that passes every filter, completes and values it (`search.construction`), and
-  keeps the result if it is better than what it has.
-- *Bounds.* They hold of a round that is a *restriction* of the one before: all objects are the same, but some
-  pods may no longer wait. Every plan of it, which leaves those pods out, is a plan of the round before with
-  the same value in each tier, so what bounds all of those bounds all of these. Pods of groups, whose numbers
-  count, have to be the same. Nothing is carried where kube-scheduler's outcome, which no admissible plan may
-  be, was taken.
+- *The index* entries of unchanged pods (`Cluster`, `like`).
+- *The plan*, mapped by name. The search keeps the steps that pass the filters, completes them
+  (`search.construction`) and treats the result like any other candidate.
+- *Bounds*, if the new round is a *restriction*: identical, except that some pending pods outside groups are
+  gone. Each of its plans is a plan of the earlier round with equal tier values, so the bounds hold. None are
+  reused if the earlier result was an inadmissible outcome of kube-scheduler.
 
 Source: docs/algorithms.md.
 """
@@ -50,14 +46,7 @@ class KnownBound:
 
 @dataclass(frozen=True)
 class WarmStart:
-    """An initial plan and known bounds for a search.
-
-    Attributes
-    ----------
-    start : Outcome or None
-        Not to be taken for admissible.
-    bounds : tuple of KnownBound
-    """
+    """An initial plan, which may be inadmissible, and known bounds for a search."""
 
     start: Outcome | None = None
     bounds: tuple[KnownBound, ...] = ()
@@ -73,15 +62,9 @@ COLD: Final = WarmStart()
 
 
 def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:
-    """Bring the steps of an earlier plan to a round; None where none of its pods still waits.
-
-    Returns
-    -------
-    Outcome
-        Not to be taken for admissible: some steps may no longer be possible.
-    """
+    """Map an earlier plan to a round, possibly inadmissibly; None if none of its pods is still pending."""
     pending = frozenset(cluster.pending)
-    moves = [move for old in before.outcome.moves if (move := _brought(before, cluster, old)) is not None]
+    moves = [move for old in before.outcome.moves if (move := _mapped(before, cluster, old)) is not None]
     moves = [move for move in moves if not isinstance(move, Bind) or move.pod in pending]
     if not any(isinstance(move, Bind) for move in moves):
         return None
@@ -90,8 +73,8 @@ def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:
     return Outcome(moves=tuple(moves), allocations=chosen, admissible=False)
 
 
-def _brought(before: SolvedRound, cluster: Cluster, move: Move) -> Move | None:
-    """Return a step in the numbers of another cluster, None where its objects are not there."""
+def _mapped(before: SolvedRound, cluster: Cluster, move: Move) -> Move | None:
+    """Map a step to another cluster's indices; None if its objects are missing."""
     if isinstance(move, Deallocate):
         key = claim_keys(before.cluster)[move.claim]
         return Deallocate(claim_keys(cluster).index(key)) if key in claim_keys(cluster) else None
@@ -108,9 +91,9 @@ def _brought(before: SolvedRound, cluster: Cluster, move: Move) -> Move | None:
 
 
 def bounds_from(before: SolvedRound, cluster: Cluster) -> Iterator[KnownBound]:
-    """Yield the bounds of an earlier round that hold of a restriction of it; none if it is no restriction.
+    """Yield an earlier round's bounds if this round is a restriction of it.
 
-    The tier of a preference is left out: what it counts may depend on who waits.
+    The preference tier is omitted, because its value may depend on the pending pods.
     """
     if not before.plan.stats.admissible or not is_restriction(cluster, before.cluster):
         return
@@ -127,7 +110,7 @@ def _cost(tier: Tier) -> int:
 
 
 def is_restriction(cluster: Cluster, of: Cluster) -> bool:
-    """Whether a round is another one in which some pods, members of no group, no longer wait."""
+    """Whether a round equals another except for the removal of pending pods outside groups."""
     mine, theirs = cluster.snapshot, of.snapshot
     if any(
         getattr(mine, item.name) is not getattr(theirs, item.name)
@@ -147,23 +130,23 @@ def is_restriction(cluster: Cluster, of: Cluster) -> bool:
         there = of.pod_index.get(info.key)
         if there is None or (info.index in waiting) != (there in waited):
             return False
-        if not _alike(info, of.pods[there], runs=info.index not in waiting):
+        if not _equivalent(info, of.pods[there], runs=info.index not in waiting):
             return False
     return True
 
 
 _MAY_DIFFER: Final = ("name", "now", "pods")
-"""Fields of a snapshot of which the first says nothing, and the others are seen in what is read of pods."""
+"""The name is irrelevant; the time and the pods are compared separately."""
 
 
 def _watches_clock(snapshot: Snapshot) -> bool:
-    """Whether the time means more than `PodInfo` has of it: deadlines of devices and of evictions."""
+    """Whether device or eviction deadlines depend on the time, which `PodInfo` does not capture."""
     budgets = snapshot.pod_disruption_budgets
     return bool(snapshot.resource_claims) or any(budget.status.disrupted_pods for budget in budgets)
 
 
-def _alike(one: PodInfo, other: PodInfo, *, runs: bool) -> bool:
-    """Whether a pod means the same in two rounds: the pod itself, and what the time makes of it."""
+def _equivalent(one: PodInfo, other: PodInfo, *, runs: bool) -> bool:
+    """Whether a pod and its time-dependent state are equal in two rounds."""
     if one.held != other.held or one.nominated != other.nominated or one.created != other.created:
         return False
     if runs:
@@ -173,5 +156,5 @@ def _alike(one: PodInfo, other: PodInfo, *, runs: bool) -> bool:
 
 
 def _unconditioned(pod: Pod) -> Pod:
-    """Return a pod without conditions, which each attempt writes anew: what counts of them is in `held`."""
+    """Strip a pod's conditions, which every attempt rewrites; `held` captures their effect."""
     return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": ()})})

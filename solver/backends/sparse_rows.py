@@ -1,10 +1,9 @@
-"""A CP-SAT model as sparse rows over its variables, for what is done beside CP-SAT itself.
+"""A CP-SAT model as sparse rows.
 
-    low_r <= Σ a_rj·x_j <= high_r        in force where every literal of the row holds
+    low_r <= Σ a_rj·x_j <= high_r        enforced if every literal of the row holds
 
-Clauses, implications and at-most-one rows are linear rows over literals too, so one form serves relaxations
-(`solver.bounds.lp_relaxation`) and models of a part
-(`solver.model.submodel`).
+Clauses, implications and at-most-one constraints are linear too, so one form serves both relaxations
+(`solver.bounds.lp_relaxation`) and submodels (`solver.model.submodel`).
 """
 
 from __future__ import annotations
@@ -61,7 +60,7 @@ class Sparse:
         return Sparse(start, self.column[where], self.value[where])
 
     def beside(self, other: Sparse) -> Sparse:
-        """Each row with the pairs of another's behind its own."""
+        """Append another matrix's entries to each row."""
         row = np.concatenate((self.row, other.row))
         order = np.argsort(row, kind="stable")
         return Sparse(
@@ -71,7 +70,7 @@ class Sparse:
         )
 
     def summed(self) -> Sparse:
-        """Each column once a row, in their order, with the sum of its values."""
+        """Sort each row by column and sum duplicate entries."""
         row = self.row
         order = np.lexsort((self.column, row))
         row, column, value = row[order], self.column[order], self.value[order]
@@ -87,7 +86,7 @@ class Sparse:
         )
 
     def above(self, *others: Sparse) -> Sparse:
-        """These rows, and others below them."""
+        """Stack matrices vertically."""
         parts = (self, *others)
         ends = np.concatenate([np.diff(p.start) for p in parts])
         return Sparse(
@@ -107,16 +106,9 @@ class Sparse:
 class Rows:
     """A model as rows.
 
-    Attributes
-    ----------
-    low, high : ints, shape (variables,)
-        Domain of each variable.
-    terms : Sparse
-        Coefficients of the rows.
-    floor, ceiling : ints, shape (rows,)
-        Limits of each row; `linear.LOWEST` and `linear.HIGHEST` are none.
-    literals : Sparse
-        Of each row the Booleans that must hold for it to be in force, with value 1, or 0 for a negated one.
+    - `low`, `high` (variables,): the domains.
+    - `floor`, `ceiling` (rows,): limits on `terms`; `linear.LOWEST` and `linear.HIGHEST` mean unbounded.
+    - `literals`: each row's enforcement literals, with value 1, or 0 if negated.
     """
 
     low: Ints
@@ -125,17 +117,6 @@ class Rows:
     floor: Ints
     ceiling: Ints
     literals: Sparse
-
-    def subset(self, rows: Ints) -> Rows:
-        """Some of the rows over the same variables."""
-        return Rows(
-            self.low,
-            self.high,
-            self.terms.take(rows),
-            self.floor[rows],
-            self.ceiling[rows],
-            self.literals.take(rows),
-        )
 
     def joined(self, newer: Rows) -> Rows:
         """These rows and variables and newer ones of the same model."""
@@ -157,25 +138,21 @@ def entries(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
 
 
 def extremes(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
-    """Least and most of the values of each group, none of which is negative; the most of none is -1."""
+    """Return the minimum and maximum of each group's non-negative values; an empty maximum is -1."""
     least, most = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
     np.minimum.at(least, groups, values)
     np.maximum.at(most, groups, values)
     return least, most
 
 
-# Constraints between two reports of how many are read.
-_CONSTRAINTS_UNHEARD: Final = 1024
+# Constraints read between progress reports.
+_PROGRESS_INTERVAL: Final = 1024
 
 
 def rows_of(
     model: cp_model.CpModel, constraint: int = 0, variable: int = 0, watch: ProgressListener = unwatched
 ) -> Rows:
-    """Read a model's constraints and the limits of its variables, from these numbers on.
-
-    `watch` hears of the constraints read.
-    What kubestow's encoders state (linear rows, clauses, at-most-one) is all that it may hold.
-    """
+    """Read constraints (linear, clauses, at-most-one) and variable domains from the given indices on."""
     proto = model.proto
     newer = range(variable, len(proto.variables))
     domains = np.array([tuple(proto.variables[k].domain) for k in newer], dtype=np.int64).reshape(-1, 2)
@@ -183,7 +160,7 @@ def rows_of(
     limits: list[tuple[int, int]] = []
     literals: list[Sequence[int]] = []
     for number in range(constraint, len(proto.constraints)):
-        if number % _CONSTRAINTS_UNHEARD == 0:
+        if number % _PROGRESS_INTERVAL == 0:
             watch("reading the model: constraints", number, len(proto.constraints))
         stated = proto.constraints[number]
         enforced = list(stated.enforcement_literal)

@@ -1,6 +1,6 @@
 """Bounds from linear relaxations that hold exactly, whatever a solver's tolerances.
 
-A relaxation of the whole model is solved by GLOP, or by PDLP where it is large. Only its duals y are used
+A relaxation of the whole model is solved by GLOP, or by PDLP if it is large. Only its duals y are used
 for the bound, and any y would do: the Lagrangian
 
     Σ_r (y_r·floor_r if y_r > 0 else y_r·ceiling_r) + Σ_j min(d_j·low_j, d_j·high_j),    d = c − Aᵀy
@@ -8,7 +8,7 @@ for the bound, and any y would do: the Lagrangian
 is a lower bound of c·x. It is evaluated with all rounding errors on the safe side
 (`solver.bounds.safe_bounds`).
 
-A row that literals enforce gets the smallest constant that makes it empty where one of them does not hold.
+A row that literals enforce gets the smallest constant that makes it vacuous if one of them does not hold.
 Source: docs/model.md; Neumaier and Shcherbina, Safe bounds in linear and mixed-integer
 linear programming.
 """
@@ -35,22 +35,14 @@ if TYPE_CHECKING:
 def relaxed(
     rows: Rows, cost: Ints, seconds: float, interrupter: SolveInterrupter | None = None
 ) -> int | None:
-    """Bound the least cost of rows from below by their relaxation; None where the solver gives no duals.
-
-    Parameters
-    ----------
-    cost : ints, shape (variables,)
-        What to minimise.
-    seconds : float
-        Time for the solver.
-    """
+    """Return the LP lower bound on `cost` (variables,); None if the solver gives no duals."""
     plain = linear(rows)
     found = solve_rows(plain, cost, seconds, interrupter)
     return None if found.duals is None else safe_bound(plain, cost, found.duals)
 
 
 def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
-    """Return values of all variables that solve the relaxation, as a solver has them: to start from only."""
+    """Return an approximate LP solution, for use as a starting point only."""
     return solve_rows(linear(rows), cost, seconds, simplex=True).values
 
 
@@ -83,7 +75,7 @@ def linear(rows: Rows) -> Rows:
 
 
 def _reach(rows: Rows) -> tuple[Ints, Ints]:
-    """Least and most that the domains of the variables let each row be."""
+    """Return each row's minimum and maximum activity."""
     column, value = rows.terms.column, rows.terms.value
     ends = value * rows.low[column], value * rows.high[column]
     low, high = (Sparse(rows.terms.start, column, f(*ends)) for f in (np.minimum, np.maximum))
@@ -101,14 +93,9 @@ def _slack(rows: Rows, chosen: Ints, sides: Ints, slack: Ints) -> tuple[Sparse, 
 
 
 def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
-    """Bound the least cost of rows without literals from below, exactly, by any duals.
+    """Return an exact lower bound on `cost` (variables,) over rows without literals.
 
-    Parameters
-    ----------
-    cost : ints, shape (variables,)
-        What to minimise.
-    duals : floats, shape (rows,)
-        One for each row, positive where its floor is the side that counts.
+    Any `duals` (rows,) are valid; a positive one selects the row's floor.
     """
     y, sides = usable(rows, duals)
     reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)

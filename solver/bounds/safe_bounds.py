@@ -1,4 +1,4 @@
-"""Lagrangian bounds less every rounding error: the results hold exactly.
+"""Lagrangian bounds that are exact because every rounding error is subtracted.
 
 Source: Neumaier and Shcherbina, Safe bounds in linear and mixed-integer linear programming; Higham, Accuracy
 and Stability of Numerical Algorithms (errors of sums).
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     Floats = NDArray[np.float64]
 
-# Twice the relative error of one rounding: the errors of computing an error are in it.
+# Twice the unit roundoff, which also covers the rounding of the error terms.
 EPSILON = 2.0**-52
 
 
@@ -32,13 +32,7 @@ def usable(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
 
 
 def reduced_costs(columns: Sparse, cost: Ints, duals: Floats) -> tuple[Floats, Floats]:
-    """Bound c − Aᵀy from below and above.
-
-    Parameters
-    ----------
-    columns : Sparse
-        A, variable by variable.
-    """
+    """Bound c − Aᵀy from below and above; `columns` is Aᵀ."""
     along, size = columns.row, len(cost)
     products = columns.value.astype(float) * duals[columns.column]
     found = cost - np.bincount(along, weights=products, minlength=size)

@@ -1,16 +1,15 @@
-"""Bounds from rows summed over the nodes: how many must leave for what is placed, and of which kind.
+"""The aggregate relaxation: bounds from the model's rows summed over all nodes.
 
-Victims that the sums cannot tell apart (budgets that bind, usage, priority, guard) are one group g. With
-whole numbers Y_c of pods placed of class c, E_g of pods that leave and W_g <= E_g of those that violate:
+Victims with equal binding budgets, usage, priority and guard form a group g. With integers Y_c (scheduled
+pods of class c), E_g (evictions) and W_g <= E_g (violations):
 
     Σ_c request_r(c)·Y_c − Σ_g usage_r(g)·E_g <= Σ_n max(free_r(n), 0)   for each resource r, and pod slots
     Σ over the groups g that budget b covers of (E_g − W_g) <= disruptionsAllowed(b)
 
-n runs over the nodes where a pod may stand that is held to their room. Each row is a sum of rows of the
-model node by node (`encoders.capacity`, `encoders.eviction`): where a node is over-committed, either its row
-holds or nothing lands that asks, and that victims leave only helps. What devices serve on some node counts
-as not asked for. So what is proven here holds of every plan. There are a few hundred variables, however many
-nodes.
+n ranges over the feasible nodes of pods that are subject to capacity. Each row sums per-node rows
+(`encoders.capacity`, `encoders.eviction`); on an overcommitted node either the row holds or no requesting pod
+is placed, and evictions only help. Resources that devices serve on any node are ignored. The bounds thus hold
+for every plan, with a few hundred variables at any cluster size.
 
 The nodes may be divided into sides, each with rows and variables of its own; W_g spans them all.
 """
@@ -38,15 +37,7 @@ if TYPE_CHECKING:
 
 
 class VictimGroup(NamedTuple):
-    """What victims of all nodes have in common that the sums cannot tell apart.
-
-    Attributes
-    ----------
-    budgets : tuple of int
-        Those of the budgets charged that all their victims together could exceed.
-    usage : tuple of int
-        What one gives back of each resource.
-    """
+    """Victims that are equivalent in aggregate; `budgets` lists only those that could be exceeded."""
 
     budgets: tuple[int, ...]
     usage: tuple[int, ...]
@@ -71,26 +62,11 @@ def victim_groups(problem: Problem) -> list[VictimGroup]:
 
 
 class SummedModel(Sums):
-    """The sums of one problem.
+    """The aggregate relaxation of one problem.
 
-    Parameters
-    ----------
-    sides : sequence of bool[N], optional
-        Sets of nodes without a common one; one set of all nodes by default. Where they are not all nodes,
-        what is proven is only about plans that leave the others alone.
-
-    Attributes
-    ----------
-    placed : dict
-        (class, side) -> Y.
-    leaving : dict
-        (group, side) -> E.
-    violating : dict
-        Group -> W; groups that no budget limits have none.
-    goals : dict
-        The tiers of placed pods, violations and evictions.
-    slack : variable
-        What is to stay free, in grains; there once `add_room` has been called.
+    `sides` are disjoint node masks, by default one of all nodes. If they omit nodes, bounds hold only for
+    plans that leave those unchanged. `placed` maps (class, side) to Y, `leaving` maps (group, side) to E, and
+    `violating` maps each group with a binding budget to W. `add_room` creates `slack`.
     """
 
     slack: cp_model.IntVar
@@ -177,15 +153,7 @@ class SummedModel(Sums):
         return goals
 
     def add_room(self, grain: Ints | None = None, least: int = 0, most: int = 0) -> None:
-        """Add the rows of resources and pod slots.
-
-        Parameters
-        ----------
-        grain : int array (sides, R + 1), optional
-            Of each resource, then of the slots, how much is to stay free in sum for each unit of `slack`.
-        least, most : int
-            Limits of the slack; it is 0 by default.
-        """
+        """Add the capacity rows; each unit of `slack` (least to most) reserves `grain` (sides, R + 1)."""
         self.slack = self._new(most, "slack")
         self.model.add(self.slack >= least)
         problem = self._problem
@@ -207,14 +175,14 @@ class SummedModel(Sums):
             uppers = [self._most[x.index] for x in variables]
             for k, (asked, r, free) in enumerate(rows):
                 given = [-1 if r is None else -g.usage[r] for g in groups]
-                room = sum(np.maximum(free[side & reached], 0).tolist())
+                capacity = sum(np.maximum(free[side & reached], 0).tolist())
                 kept = 0 if grain is None else int(grain[s, k])
                 add_at_most(
                     self.model,
                     [*asked, *given, kept],
                     [*variables, self.slack],
                     [*uppers, most],
-                    room,
+                    capacity,
                 )
 
 

@@ -1,4 +1,4 @@
-"""What models of sums have in common: tiers that they speak of, held at values and bounded."""
+"""The base class of aggregate relaxations."""
 
 from __future__ import annotations
 
@@ -15,23 +15,13 @@ if TYPE_CHECKING:
 
 
 class Sums:
-    """A model whose rows are sums of rows of the model node by node.
-
-    Attributes
-    ----------
-    model : CpModel
-    goals : dict
-        The tiers that the sums speak of.
-    """
+    """A model whose rows are sums of per-node rows; `goals` are the tiers that it covers."""
 
     model: cp_model.CpModel
     goals: dict[str, Goal]
 
     def hold(self, held: Iterable[tuple[str, int]], model: cp_model.CpModel | None = None) -> None:
-        """Hold tiers at least as good as their values, in a copy of the model if one is given.
-
-        Those that the sums do not speak of are left out.
-        """
+        """Require the covered tiers to be no worse than their values, in `model` if one is given."""
         model = self.model if model is None else model
         for name, value in held:
             if name in self.goals:
@@ -39,7 +29,7 @@ class Sums:
                 model.add(expression >= value if self.goals[name].sense == "max" else expression <= value)
 
     def bound(self, name: str, held: Iterable[tuple[str, int]], solver: cp_model.CpSolver) -> int | None:
-        """Bound a tier given those held; None where the sums do not speak of it, or time was too short."""
+        """Bound a tier given the fixed ones; None if it is not covered or time runs out."""
         if name not in self.goals:
             return None
         goal, model = self.goals[name], self.model.clone()

@@ -1,1 +1,1 @@
-"""Shares of devices on nodes that are alike: which shares go on one device, and which pods on one node."""
+"""Column generation over node types for pods that share devices."""

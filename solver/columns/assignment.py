@@ -1,4 +1,4 @@
-"""From filled nodes to pods with their devices, where any pod of a class may take any of its places."""
+"""Turn filled nodes into an assignment, if any pod of a class may take any of its slots."""
 
 from __future__ import annotations
 

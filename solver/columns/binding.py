@@ -1,9 +1,7 @@
-"""From filled nodes to bound pods, where more than room and devices ties pods together.
+"""Turn filled nodes into bindings, if constraints beyond capacity and devices couple the pods.
 
-Nodes are filled without a look at spread constraints, affinity, ports, volumes or groups. Which pods of a
-class take its places is free: pods are bound one by one to places where all filters pass.
-
-Source: docs/model.md.
+Columns ignore spread, affinity, ports, volumes and groups, so pods are bound one by one to the slots of their
+class that pass all filters. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -26,21 +24,16 @@ if TYPE_CHECKING:
 
 
 class Bound(NamedTuple):
-    """Pods bound one by one, in an order in which each passes, and the devices of their claims."""
+    """Bindings in a valid order, and their device allocations."""
 
     moves: list[Bind]
     allocations: dict[str, Allocation]
 
 
 def bind_pods(problem: Problem, slots: Slots, until: Deadline, quotas: Quotas | None = None) -> Bound:
-    """Bind pods to places as far as all filters pass, until time is out.
+    """Bind pods to slots that pass all filters, consuming `quotas`, until the deadline.
 
-    Who was refused is tried again as long as somebody is bound: others may let them in (spread, affinity).
-
-    Parameters
-    ----------
-    quotas : Quotas, optional
-        Where pods of each class may go beside that; they are used up.
+    Rejected pods are retried after any progress, because spread or affinity may then admit them.
     """
     state = problem.state.copy()
     found = Bound([], {})
@@ -75,7 +68,7 @@ def bind_pods(problem: Problem, slots: Slots, until: Deadline, quotas: Quotas | 
 
 
 def _passing(problem: Problem, state: State, slots: Slots, pod: int, within: Bools) -> int | None:
-    """Return a node among some with a place for a pod where all filters pass."""
+    """Return a node of `within` on which the pod passes all filters."""
     cluster, framework = problem.cluster, framework_for(problem.cluster, pod)
     if not within.any() or framework.binding_error(state, pod) is not None:
         return None

@@ -1,7 +1,6 @@
-"""Patterns of one device: sets of shares that fit on it, and to which no other share could be added.
+"""Maximal patterns of one device: sets of shares that fit and cannot be extended.
 
-A pattern says how many shares of each size lie on a device. Any set of shares that fits is part of one of
-these, so they are all that a relaxation or a node needs:
+A pattern counts the shares of each size. Every feasible set is contained in one, so no others are needed:
 
     Σ size_s·a_ps <= units of the device,    a_ps <= shares of size s that can be asked for
 
@@ -22,29 +21,26 @@ if TYPE_CHECKING:
     from .round import LikeNodes, TypeRound
 
 Pattern = tuple[tuple[int, int], ...]
-"""(Size, how many shares of it), the largest first."""
+"""Pairs of (size, count), largest first."""
 
 
 class DevicePattern(NamedTuple):
-    """A pattern of the devices of a node type that have so many units left."""
+    """A pattern for devices with `units` of free capacity."""
 
     units: int
     shares: Pattern
 
 
 def maximal_patterns(units: int, demand: Mapping[int, int]) -> Iterator[Pattern]:
-    """Yield the patterns of a device with so many units, given how many shares of each size there are.
-
-    What cannot become one is not looked into, so the time goes by the number of patterns.
-    """
+    """Yield a device's patterns given the shares of each size, in time proportional to their number."""
     sizes = sorted((size for size, number in demand.items() if number > 0 and size <= units), reverse=True)
-    # by size, what all shares of it and of those after it take together
+    # total demand of each size and all smaller ones
     rest = [sum(size * demand[size] for size in sizes[k:]) for k in range(len(sizes) + 1)]
 
     def extended(k: int, left: int, least: int, chosen: Pattern) -> Iterator[Pattern]:
         """Yield what sizes from the k-th on add; `least` is the smallest size that was not taken in full."""
         if left - rest[k] >= least:
-            return  # all that is to come leaves room for one more of a size before
+            return  # not maximal: another share of an earlier size would always fit
         if k == len(sizes):
             yield chosen
             return
@@ -59,7 +55,7 @@ def maximal_patterns(units: int, demand: Mapping[int, int]) -> Iterator[Pattern]
 
 
 def patterns_of(round_: TypeRound, most: int) -> list[list[DevicePattern]] | None:
-    """List the patterns of the devices of each node type; None where there are more than `most`."""
+    """List the patterns of the devices of each node type; None if there are more than `most`."""
     found: list[list[DevicePattern]] = []
     total = 0
     for kind in round_.types:
@@ -75,17 +71,7 @@ def patterns_of(round_: TypeRound, most: int) -> list[list[DevicePattern]] | Non
 
 
 def useful(patterns: Sequence[DevicePattern], regrets: Floats, most: int, each: int) -> list[DevicePattern]:
-    """Choose patterns of a node type: those of least regret, and some with shares of each size.
-
-    Parameters
-    ----------
-    patterns : sequence of DevicePattern
-    regrets : floats, shape (patterns,)
-    most : int
-        How many are chosen by regret alone.
-    each : int
-        How many there are at least, as far as there are any, with shares of a size on a device.
-    """
+    """Choose the `most` patterns of least reduced cost, and `each` per device and share size if possible."""
     order = np.argsort(regrets, kind="stable").tolist()
     chosen: list[int] = []
     having: Counter[tuple[int, int]] = Counter()
@@ -98,5 +84,5 @@ def useful(patterns: Sequence[DevicePattern], regrets: Floats, most: int, each: 
 
 
 def number_of(kind: LikeNodes, units: int) -> int:
-    """Return how many devices with so many units left a node of a type has."""
+    """Return how many of a node type's devices have `units` of free capacity."""
     return dict(kind.devices)[units]

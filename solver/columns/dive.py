@@ -1,9 +1,8 @@
-"""Plans from the columns: hold the whole parts of what the master takes, price anew, and so on.
+"""A diving heuristic that builds plans from columns.
 
-    1. The master says how often each column is taken. The floors are held; where there are none, the column
-       that is taken most, without the pods that are no longer there.
-    2. What is left is priced for some rounds, and the master solved again, until no node is left.
-    3. Some nodes, drawn at random, are emptied and filled in the same way; what is no worse stays.
+1. Fix the integer part of each multiplicity, or else the most used column, trimmed to the remaining pods.
+2. Price and solve the residual master, and repeat until no node is left.
+3. Empty random nodes and refill them likewise; keep the result if it is no worse.
 
 Source: Sadykov, Vanderbeck, Pessoa, Tahiri and Uchoa, Primal heuristics for branch and price.
 """
@@ -28,11 +27,11 @@ if TYPE_CHECKING:
     from .params import ColumnParams
 
 Filled = tuple[int, Column]
-"""A node of a type with what stands on it."""
+"""A node type and the column on one of its nodes."""
 
 
 def dive(columns: Columns, start: MasterSolution | None, until: Deadline, rounds: int) -> list[Filled]:
-    """Fill the nodes that are left to the columns; out of time as the master has them, maybe not all."""
+    """Fill the remaining nodes. On timeout, round the master's solution, which may leave some empty."""
     held: list[Filled] = []
     found = start
     while found is not None and any(columns.nodes) and not columns.stopped:
@@ -53,15 +52,7 @@ def dive(columns: Columns, start: MasterSolution | None, until: Deadline, rounds
 
 
 class Dives:
-    """The first plan and better ones.
-
-    Attributes
-    ----------
-    filled : list of Filled
-        The best plan.
-    worth : int
-        What its pods are worth together.
-    """
+    """Repeated dives; `filled` is the best plan and `worth` the total weight of its pods."""
 
     def __init__(self, columns: Columns, weights: Ints, seed: int, params: ColumnParams) -> None:
         self._columns, self._weights, self._params = columns, weights, params
@@ -76,14 +67,14 @@ class Dives:
         self._keep(dive(self._columns, start, until, self._params.dive_rounds))
 
     def improve(self, target: int, until: Deadline) -> None:
-        """Empty some nodes and fill them anew, until the plan is worth the target or nothing helps."""
-        # where every node is emptied each time, a second dive is like the first
+        """Empty and refill nodes until the plan reaches the target or the search stalls."""
+        # if every node is emptied, a second dive repeats the first
         most_idle = self._params.idle_dives if len(self.filled) > self._params.freed_nodes else 1
         idle = 0
         while self.worth < target and idle < most_idle:
             if until.expired or self._columns.stopped:
                 break
-            # what few nodes cannot give, more of them may: sizes take turns while nothing is better
+            # alternate sizes during a stall, since a larger neighbourhood may help
             stays = self._drawn(self._params.freed_nodes * (1 + idle % self._params.freed_sizes))
             self._columns.leave(*self._rest(stays))
             start = self._columns.tighten(until, self._params.dive_rounds)
@@ -94,7 +85,7 @@ class Dives:
                 self._keep(found)
 
     def _drawn(self, free: int) -> list[Filled]:
-        """Draw so many nodes that are emptied, one half of them by what they lose; return the others."""
+        """Draw `free` nodes to empty, half of them weighted by reduced cost; return the others."""
         order = self._random.sample(self.filled, len(self.filled))
         losses = [self._columns.reduced_cost(kind, column, self._duals) for kind, column in order]
         chance = [self._random.random() ** (1 / max(loss, TOLERANCE)) for loss in losses]
@@ -115,16 +106,16 @@ class Dives:
 
     def _keep(self, filled: list[Filled]) -> None:
         self.filled, self._best = filled, self._value(filled)
-        self.worth = worth(self._weights, filled)
+        self.worth = total_weight(self._weights, filled)
 
 
-def worth(weights: Ints, filled: Sequence[Filled]) -> int:
-    """Return what the pods of a plan are worth together."""
+def total_weight(weights: Ints, filled: Sequence[Filled]) -> int:
+    """Return the total weight of a plan's pods."""
     return sum(int(weights @ column.pods) for _, column in filled)
 
 
 def _take(columns: Columns, found: MasterSolution) -> list[tuple[int, Column, int]]:
-    """Choose the columns to hold next, each with a number of nodes; none where the master takes nothing."""
+    """Choose the next columns to fix, with their node counts; none if the master uses no column."""
     left, nodes = columns.left.copy(), list(columns.nodes)
     taken: list[tuple[int, Column, int]] = []
     for q in np.flatnonzero(found.multiplicity > 1 - TOLERANCE).tolist():
@@ -142,7 +133,7 @@ def _take(columns: Columns, found: MasterSolution) -> list[tuple[int, Column, in
 
 
 def _take_all(columns: Columns, found: MasterSolution) -> list[tuple[int, Column, int]]:
-    """Round up what the master takes, the most frequent columns first, as far as pods and nodes suffice."""
+    """Round multiplicities up, largest first, while pods and nodes remain."""
     left, nodes = columns.left.copy(), list(columns.nodes)
     taken: list[tuple[int, Column, int]] = []
     for q in np.argsort(-found.multiplicity, kind="stable").tolist():

@@ -1,14 +1,13 @@
-"""Column generation over node types, and the bound that each round of it proves.
+"""Column generation over node types. Every iteration proves an upper bound.
 
 The master maximises the weight of the placed pods, with one row per pod class and one per node type.
 At any duals π >= 0 of the classes the Lagrangian
 
     Σ_c size_c·π_c + Σ_t nodes_t·max over columns x of t of Σ_c (weight_c − π_c)·x_c
 
-bounds Σ weight·pods of every plan. Duals are whole multiples of 1 / `SCALE` where it is evaluated, and all
-sums are of whole numbers, so it holds exactly. Columns are made of the patterns that the relaxation has most
-use for, and need not be the best ones as long as they help; in the end one round with the best columns of all
-patterns proves the bound.
+bounds Σ weight·pods of every plan. It is exact, because duals are rounded to multiples of 1 / `SCALE` and
+summed as integers. Pricing is heuristic, over the relaxation's best patterns, while that yields improving
+columns. A last exact iteration over all patterns proves the bound.
 
 Source: Dantzig and Wolfe, Decomposition principle for linear programs.
 """
@@ -43,18 +42,11 @@ SCALE = 2**20
 
 
 class Columns:
-    """Columns of one round, for one worth of pods and nodes.
+    """The columns of one round, for one objective.
 
-    Attributes
-    ----------
-    left : ints, shape (classes,)
-        How many pods of each class the columns may place.
-    nodes : list of int
-        How many nodes of each type they may fill.
-    known : list of (int, Column)
-        Each with its node type, in the order of the master.
-    bound : int or None
-        No plan of the whole round is worth more.
+    - `left` (classes,), `nodes` (types,): the pods and nodes that are not fixed yet.
+    - `known`: pairs of node type and column, in the master's order.
+    - `bound`: an upper bound for the whole round, if one is known.
     """
 
     def __init__(
@@ -98,21 +90,13 @@ class Columns:
 
     @property
     def stopped(self) -> bool:
-        """Whether it was to end."""
+        """Whether `stop` was called."""
         return self._stopped
 
     def tighten(self, until: Deadline, rounds: int, *, whole: bool = False) -> MasterSolution | None:
-        """Price columns for some rounds at most, then solve the master as it is.
+        """Price for at most `rounds` iterations, then solve the master; None if it fails.
 
-        Parameters
-        ----------
-        whole : bool
-            Whether nothing is held yet: then rounds with all patterns bound the round.
-
-        Returns
-        -------
-        MasterSolution or None
-            None where the master fails.
+        `whole` means that nothing is fixed yet, so exact pricing bounds the whole round.
         """
         master, params = self._master, self._params
         radius: Floats = params.box * self._weights.astype(float)
@@ -155,7 +139,7 @@ class Columns:
         return self._solve(max(until.remaining, 1.0))
 
     def seed(self, relaxed: Relaxed, until: Deadline) -> None:
-        """Take what stands on the nodes in a relaxation apart into columns, node type by node type."""
+        """Decompose the relaxation's solution into initial columns."""
         gains = self._gains(relaxed.duals)
 
         def take_apart(t: int) -> list[Column]:
@@ -167,7 +151,7 @@ class Columns:
                     self._learn(t, column)
 
     def _apart(self, t: int, rest: Floats, gains: Ints, until: Deadline) -> Iterator[Column]:
-        """Yield columns close to the mean of what is left, each as often as that has all of its pods."""
+        """Yield columns close to the remaining pods' mean per node, subtracting each as often as it fits."""
         nodes = self.nodes[t]
         while nodes and not until.expired and not self._stopped:
             mean = rest / nodes
@@ -195,7 +179,7 @@ class Columns:
         )
 
     def leave(self, left: Ints, nodes: Sequence[int]) -> None:
-        """Leave so many pods of each class and nodes of each type to the columns; the others are held."""
+        """Rebuild the master for the remaining pods of each class and nodes of each type."""
         self.left, self.nodes = left, list(nodes)
         self._master, self._held = RestrictedMaster(maximize=True), list[int]()
         self._class_rows = self._master.add_rows(upper=left)
@@ -203,10 +187,10 @@ class Columns:
         self._master.stabilize(self._class_rows)
         for q, (t, column) in enumerate(self.known):
             if nodes[t] and (column.pods <= left).all():
-                self._take_in(q)
+                self._add_to_master(q)
 
     def _gains(self, duals: Floats) -> Ints:
-        """What a pod of each class is worth at some duals, times `SCALE`, rounded down."""
+        """Return each class's weight minus its dual value, times `SCALE`, rounded down."""
         gains: Ints = np.maximum(self._weights * SCALE - np.ceil(duals * SCALE).astype(np.int64), 0)
         return gains
 
@@ -221,15 +205,15 @@ class Columns:
 
     def _record_bound(self, scaled: int) -> None:
         if self._spare:
-            return  # it is about nodes as well
+            return  # this objective includes node costs
         bound = scaled // SCALE
         self.bound = bound if self.bound is None else min(bound, self.bound)
 
     def _price(
         self, models: Sequence[Pricing], duals: Floats, pool: Executor, until: Deadline, gap: float
     ) -> tuple[int | None, list[list[Column]]]:
-        """Find columns at some duals, and the bound that they prove, times `SCALE`; None out of time."""
-        gains, prices = self._gains(duals), np.ceil(duals * SCALE).astype(np.int64)
+        """Find columns at some duals, and the bound that they prove, times `SCALE`; None on timeout."""
+        gains, scaled_duals = self._gains(duals), np.ceil(duals * SCALE).astype(np.int64)
         costs = np.floor(self._costs * SCALE).astype(np.int64)
         seconds = min(self._params.pricing_limit, max(until.remaining, 0.01))
 
@@ -244,20 +228,20 @@ class Columns:
         columns = [found for _, found in answers]
         if self._stopped or any(bound is None for bound in scaled):
             return None, columns
-        apart = sum(p * n for p, n in zip(prices.tolist(), self.left.tolist(), strict=True))
+        apart = sum(p * n for p, n in zip(scaled_duals.tolist(), self.left.tolist(), strict=True))
         return apart + sum(b * n for b, n in zip(scaled, self.nodes, strict=True) if b), columns
 
     def _learn(self, t: int, column: Column) -> bool:
-        """Give the master a column; return whether it is new."""
+        """Add a column to the master; return whether it is new."""
         key = (t, column.pods.tobytes())
         if key in self._seen:
             return False
         self._seen.add(key)
         self.known.append((t, column))
-        self._take_in(len(self.known) - 1)
+        self._add_to_master(len(self.known) - 1)
         return True
 
-    def _take_in(self, q: int) -> None:
+    def _add_to_master(self, q: int) -> None:
         """Give the master the q-th column."""
         t, column = self.known[q]
         self._held.append(q)

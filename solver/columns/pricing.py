@@ -1,12 +1,11 @@
-"""Pricing of columns: the pods of one node of a type that are worth most, with patterns on its devices.
+"""The pricing problem: the most valuable pods and device patterns for one node of a type.
 
     maximise Σ_c gain_c·x_c
-    Σ_c request_r(c)·x_c <= room_r              each resource, and pod slots
+    Σ_c request_r(c)·x_c <= free_r              each resource, and pod slots
     Σ_{c of size s} devices_c·x_c <= Σ_p a_ps·λ_p       each size s of shares
     Σ_{p of units u} λ_p <= devices_u           devices with u units left
 
-A device is not a variable of its own: patterns say how many of them look how, so like devices are not tried
-in every order.
+Counting patterns instead of modelling each device removes the symmetry between equivalent devices.
 """
 
 from __future__ import annotations
@@ -30,15 +29,7 @@ if TYPE_CHECKING:
 
 
 class Column(NamedTuple):
-    """What stands on one node.
-
-    Attributes
-    ----------
-    pods : ints, shape (classes,)
-        How many of each class.
-    devices : tuple of (int, Pattern)
-        Units left and pattern of each device that is used, one for each.
-    """
+    """One node's pod counts, (classes,), and the free units and pattern of each device used."""
 
     pods: Ints
     devices: tuple[tuple[int, Pattern], ...]
@@ -60,20 +51,22 @@ class Pricing(Pricer):
         self.classes = np.flatnonzero(most > 0)
         self._pods = {c: model.new_int_var(0, int(most[c]), "") for c in self.classes.tolist()}
         self._taken = [model.new_int_var(0, number_of(kind, p.units), "") for p in patterns]
-        for r, room in enumerate(kind.room.tolist()):
+        for r, capacity in enumerate(kind.room.tolist()):
             asking = [c for c in self._pods if round_.requests[c, r] > 0]
             amounts = [int(round_.requests[c, r]) for c in asking]
-            add_at_most(model, amounts, [self._pods[c] for c in asking], [int(most[c]) for c in asking], room)
+            add_at_most(
+                model, amounts, [self._pods[c] for c in asking], [int(most[c]) for c in asking], capacity
+            )
         shares: dict[int, tuple[list[cp_model.IntVar], list[int]]] = {}
         for c, variable in self._pods.items():
             if kind.sizes[c]:
                 variables, amounts = shares.setdefault(int(kind.sizes[c]), ([], []))
                 variables.append(variable)
                 amounts.append(int(round_.devices[c]))
-        for pattern, often in zip(patterns, self._taken, strict=True):
+        for pattern, count in zip(patterns, self._taken, strict=True):
             for size, number in pattern.shares:
                 if size in shares:
-                    shares[size][0].append(often)
+                    shares[size][0].append(count)
                     shares[size][1].append(-number)
         for variables, amounts in shares.values():
             model.add(cp_model.LinearExpr.weighted_sum(variables, amounts) <= 0)

@@ -1,15 +1,13 @@
-"""How many pods of each class come to each zone of filled nodes, so that hard spread constraints hold.
+"""Quotas per class and zone that let filled nodes satisfy hard spread constraints.
 
-Nodes that no constraint of a coarse topology key tells apart are one cell. With y[k,z] pods of class k in
-cell z, and the places that filled nodes have there for pods like them:
+A cell is a set of nodes that share all coarse topology domains. With y[k,z] pods of class k in cell z:
 
     maximise Σ weight_k·y[k,z]
     Σ_{classes k alike} y[k,z] <= Σ_{nodes n of z} open[n]
     the rows of these constraints (`encoders.topology_spread`), a cell as one node of it
 
-All that tells nodes of a cell apart is left to the filters: the quotas are no plan, nor is their sum a bound.
-
-Source: docs/model.md.
+Differences within a cell are left to the filters, so the quotas are neither a plan nor a bound. Source:
+docs/model.md.
 """
 
 from __future__ import annotations
@@ -35,29 +33,23 @@ if TYPE_CHECKING:
     from .slots import Slots
 
 COARSE = 2
-"""Nodes that a domain of a coarse topology key has at least on average."""
+"""Minimum mean number of nodes per domain of a coarse topology key."""
 
 
 @dataclass
 class Quotas:
-    """How many pods may still come where.
-
-    Attributes
-    ----------
-    cell_of : ints, shape (nodes,)
-    left : ints, shape (classes of the problem, cells)
-    """
+    """Each node's cell, (nodes,), and the remaining quotas, (problem classes, cells)."""
 
     cell_of: Ints
     left: Ints
 
     def nodes(self, cls: int) -> Bools:
-        """Return the nodes to which a pod of a class may still come; bool[nodes]."""
+        """Return the mask of nodes with quota left for a class."""
         found: Bools = (self.left[cls] > 0)[self.cell_of]
         return found
 
     def take(self, cls: int, node: int) -> None:
-        """Let a pod of a class come to a node."""
+        """Charge one pod to the quota of a node's cell."""
         self.left[cls, self.cell_of[node]] -= 1
 
 
@@ -68,13 +60,7 @@ def spread_out(
     new_solver: cpsat.SolverFactory,
     until: Deadline,
 ) -> Quotas | None:
-    """Choose quotas; None where no coarse constraint ties the pods, or where none are found in time.
-
-    Parameters
-    ----------
-    weights : ints, shape (classes of the round,)
-        What a placed pod of each class is worth.
-    """
+    """Maximise `weights` (round classes,) over quotas; None without coarse constraints or on timeout."""
     cell_of = _cells(problem)
     if cell_of is None:
         return None
@@ -88,9 +74,9 @@ def spread_out(
         for cell, node in enumerate(first.tolist()):
             mine = context.placed([classes[cls.index] for cls in like.classes], [node])
             context.at_most(mine, int(places[c, cell]))
-    worth = [int(weights[slots.class_of[cls.pod]]) for cls in problem.classes]
+    values = [int(weights[slots.class_of[cls.pod]]) for cls in problem.classes]
     context.model.maximize(
-        sum(w * context.placed([cls]).expression() for w, cls in zip(worth, classes, strict=True))
+        sum(w * context.placed([cls]).expression() for w, cls in zip(values, classes, strict=True))
     )
     solver = new_solver(max(until.remaining, 0.01))
     if not cpsat.solve(solver, context.model, if_infeasible="no_solution").found:
@@ -116,13 +102,13 @@ def _cells(problem: Problem) -> Ints | None:
     groups = spread_groups(problem, _coarse)
     if not groups:
         return None
-    told = {(g.domain_of.tobytes(), g.eligible.tobytes()): (g.domain_of, g.eligible) for g in groups}
-    rows = np.array([row for pair in told.values() for row in pair], dtype=np.int64)
+    distinct = {(g.domain_of.tobytes(), g.eligible.tobytes()): (g.domain_of, g.eligible) for g in groups}
+    rows = np.array([row for pair in distinct.values() for row in pair], dtype=np.int64)
     return np.asarray(np.unique(rows, axis=1, return_inverse=True)[1].reshape(-1))
 
 
 def _narrowed(cls: PodClass, slots: Slots, cell_of: Ints, first: Ints) -> PodClass:
-    """Return a class that comes to one node of each cell, to as many places as the cell has for it."""
+    """Restrict a class to one representative node per cell, which gets all of the cell's slots."""
     limit = np.zeros_like(cls.limit)
     np.add.at(limit, first[cell_of], np.minimum(cls.limit, slots.open[slots.class_of[cls.pod]]))
     limit = np.minimum(limit, cls.size)

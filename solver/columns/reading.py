@@ -1,16 +1,10 @@
-"""How a round is read by node types, where it is of that sort.
+"""Aggregate a round into node types.
 
-It is one only where nothing but what forbids depends on more than what stands on one node and on how often:
-pods are held to the room of nodes, their claims are for shares of a node's own devices
-(`solver.columns.shared_devices`), and amounts of resources, and of devices in units in which all are whole,
-are within 64 bits.
+This requires that pods are limited by node capacity, that claims request shares of node-local devices
+(`solver.columns.shared_devices`), and that all amounts, scaled to integers, fit in 64 bits.
 
-Everywhere else there is no such round, and `type_round` returns None. Where running pods may be evicted
-there are two rounds: in one all of them stay, in the other all are gone with what they hold. Whoever leaves,
-a node has no more room than in the second, so its bounds hold of every plan; a plan of the first evicts
-nobody.
-
-Source: docs/model.md.
+With preemption there are two aggregations. If all possible victims stay, plans evict nothing. If all are
+gone, free capacity is maximal, so bounds hold for every plan. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -46,12 +40,12 @@ _UNDERSTOOD = {
     names.POD_TOPOLOGY_SPREAD,
 }
 
-# Units of a device from which a round is left to the model: amounts are numbers of 64 bits here.
+# Device capacities from this size on could overflow, and are left to the full model.
 MOST_UNITS = 2**62
 
 
 def type_round(problem: Problem, most_types: int, evictable: Evictable) -> TypeRound | None:
-    """Count a round by types of nodes; None where it is of another sort or has more types than these."""
+    """Aggregate a round; None if it is unsupported or has more than `most_types` node types."""
     if problem.mobility is not None or problem.optional or not problem.fits_in_64_bits:
         return None
     if any(not cls.bounded or cls.served for cls in problem.classes):
@@ -74,17 +68,19 @@ def _counted(
     found = _shares(problem, shared, wants, limits)
     if found is None:
         return None
-    # a pod whose claim finds no devices on a node does not come there
+    # a node without matching devices is infeasible for the pod
     limits[list(wants)] = np.where(found.sizes[:, list(wants)].T > 0, limits[list(wants)], 0)
     found.sizes[limits.T == 0] = 0
-    classes = _alike(problem, wants, limits, found.sizes)
+    classes = _equivalent(problem, wants, limits, found.sizes)
     first = [like.classes[0].index for like in classes]
     limits = np.array([limits[[c.index for c in like.classes]].sum(axis=0) for like in classes])
     sizes = found.sizes[:, first]
-    room = _room(problem, evictable)
+    capacity = _capacity(problem, evictable)
     grouped: dict[_Key, list[int]] = {}
     for node, devices in enumerate(found.devices):
-        key = _Key(tuple(sizes[node].tolist()), devices, room[:, node].tobytes(), limits[:, node].tobytes())
+        key = _Key(
+            tuple(sizes[node].tolist()), devices, capacity[:, node].tobytes(), limits[:, node].tobytes()
+        )
         grouped.setdefault(key, []).append(node)
         if len(grouped) > most_types:
             return None
@@ -95,7 +91,7 @@ def _counted(
         types=tuple(
             LikeNodes(
                 nodes=tuple(nodes),
-                room=room[:, nodes[0]],
+                room=capacity[:, nodes[0]],
                 limits=limits[:, nodes[0]],
                 sizes=sizes[nodes[0]],
                 devices=key.devices,
@@ -109,7 +105,7 @@ def _counted(
 
 
 class _Key(NamedTuple):
-    """What nodes of a type have in common: of `LikeNodes` the sizes and devices, then room and limits."""
+    """The fields of `LikeNodes` that identify a node type."""
 
     sizes: tuple[int, ...]
     devices: tuple[tuple[int, int], ...]
@@ -118,15 +114,7 @@ class _Key(NamedTuple):
 
 
 class _Shares(NamedTuple):
-    """Devices in whole units, of which so many are one whole.
-
-    Attributes
-    ----------
-    sizes : ints, shape (nodes, classes)
-        What a pod of each class takes of a device.
-    devices : list of tuples
-        By node, as `LikeNodes` has them.
-    """
+    """Share sizes, (nodes, classes), and each node's devices as in `LikeNodes`, multiplied by `scale`."""
 
     sizes: Ints
     devices: list[tuple[tuple[int, int], ...]]
@@ -136,16 +124,16 @@ class _Shares(NamedTuple):
 def _shares(
     problem: Problem, shared: SharedDevices | None, wants: dict[int, Want], limits: Ints
 ) -> _Shares | None:
-    """Measure what claims take and devices have; None where devices are of another sort, or too large."""
+    """Scale device requests and capacities to integers; None if they are unsupported or too large."""
     nodes = problem.cluster.n_nodes
     sizes = np.zeros((nodes, len(limits)), dtype=np.int64)
     if shared is None or not wants:
         return _Shares(sizes, [()] * nodes, 1)
-    # classes with like claims have one want: what it may have is looked up once
-    alike: dict[int, list[int]] = {}
+    # classes with equal claims share a request, which is looked up once
+    equivalent: dict[int, list[int]] = {}
     for index, want in wants.items():
-        alike.setdefault(id(want), []).append(index)
-    groups = [(wants[mine[0]], mine) for mine in alike.values()]
+        equivalent.setdefault(id(want), []).append(index)
+    groups = [(wants[mine[0]], mine) for mine in equivalent.values()]
     amounts: list[tuple[list[Fraction], list[Fraction]]] = []
     for node in range(nodes):
         found = shared.amounts(node, [want if limits[mine, node].any() else None for want, mine in groups])
@@ -162,16 +150,16 @@ def _shares(
     return _Shares(sizes, [tuple(sorted(units.items(), reverse=True)) for units in left], scale)
 
 
-def _room(problem: Problem, evictable: Evictable) -> Ints:
-    """Return what each node has free of each resource, and of pod slots; int64[resources + 1, nodes]."""
+def _capacity(problem: Problem, evictable: Evictable) -> Ints:
+    """Return free resources and pod slots; int64[resources + 1, nodes]."""
     free, slots = problem.free_now, problem.slots_now
     if evictable is Evictable.GONE:
         free, slots = problem.most_free, problem.most_slots
     return np.maximum(np.vstack((free, slots[None, :])), 0).astype(np.int64)
 
 
-def _alike(problem: Problem, wants: dict[int, Want], limits: Ints, sizes: Ints) -> tuple[LikePods, ...]:
-    """Join classes that ask for the same of the same nodes; a pod that is asked about stays by itself."""
+def _equivalent(problem: Problem, wants: dict[int, Want], limits: Ints, sizes: Ints) -> tuple[LikePods, ...]:
+    """Merge classes with equal requests and feasible nodes; a pod under diagnosis stays separate."""
     cluster = problem.cluster
     place = {i: k for k, i in enumerate(cluster.pending)}
     found: dict[Hashable, list[PodClass]] = {}
@@ -193,7 +181,7 @@ def _alike(problem: Problem, wants: dict[int, Want], limits: Ints, sizes: Ints) 
 
 
 def _loose(problem: Problem) -> bool:
-    """Whether no family but those of room and devices has a say in where pods stand."""
+    """Whether only capacity and devices constrain placement."""
     stated = {family.name for family in ENCODERS if family.applies(problem)}
     tied = (family.ties(problem) for family in ENCODERS if family.name != names.DYNAMIC_RESOURCES)
     return stated <= _UNDERSTOOD and not any(True for ties in tied for _ in ties)

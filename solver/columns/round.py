@@ -1,8 +1,6 @@
-"""A round in which pods share devices, as types of nodes and classes of pods that stand on them.
+"""A round with shared devices, aggregated into node types and pod classes.
 
-Nodes that have the same room, the same devices and the same limits are one type; classes of pods that ask
-for the same on every node are one class here. Families that tie pods together are left out: they only
-forbid, so a bound of this round is one of the whole.
+Coupling constraints are omitted. They only exclude plans, so bounds remain valid for the full round.
 
 Source: docs/model.md; KEP-5075.
 """
@@ -24,44 +22,30 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class LikePods:
-    """Classes of pods that ask for the same on every node.
-
-    Attributes
-    ----------
-    classes : tuple of PodClass
-    pods : tuple of int
-        Members of all of them, in queue order.
-    """
+    """Classes with equal requests on every node, and their pods in queue order."""
 
     classes: tuple[PodClass, ...]
     pods: tuple[int, ...]
 
     @property
     def priority(self) -> int:
-        """The priority that all have."""
+        """The common priority."""
         return self.classes[0].priority
 
     @property
     def size(self) -> int:
-        """How many wait."""
+        """The number of pending pods."""
         return len(self.pods)
 
 
 @dataclass(frozen=True, eq=False)
 class LikeNodes:
-    """Nodes that nothing tells apart.
+    """Equivalent nodes. All amounts are per node.
 
-    Attributes
-    ----------
-    nodes : tuple of int
-    room : ints, shape (resources + 1,)
-        What one has free of each resource, and its free pod slots.
-    limits : ints, shape (classes,)
-        Most pods of each class on one.
-    sizes : ints, shape (classes,)
-        What a pod of each class takes of every device that it gets; 0 where it gets none.
-    devices : tuple of (int, int)
-        Units that a device has left, and how many have so much; the largest first.
+    - `room` (resources + 1,): free resources and pod slots.
+    - `limits` (classes,): the pod limit.
+    - `sizes` (classes,): a pod's share of each of its devices; 0 if it gets none.
+    - `devices`: pairs of free units and device count, largest first.
     """
 
     nodes: tuple[int, ...]
@@ -73,23 +57,13 @@ class LikeNodes:
 
 @dataclass(frozen=True, eq=False)
 class TypeRound:
-    """A round as types of nodes.
+    """A round as node types. Throughout this package, "class" means an entry of `classes`.
 
-    Attributes
-    ----------
-    classes : tuple of LikePods
-        Each is a class wherever the search by shares speaks of one.
-    requests : ints, shape (classes, resources + 1)
-        What a pod asks for of each resource, and 1 for its slot.
-    devices : ints, shape (classes,)
-        How many devices a pod's claim is for.
-    types : tuple of LikeNodes
-    wants : dict
-        Pod class, by its index in the problem -> what its claim wants, where it has one.
-    scale : int
-        Units of a device's capacity in one whole.
-    loose : bool
-        Whether nothing but room and devices ties the pods together.
+    - `requests` (classes, resources + 1): a pod's requests, and 1 for its slot.
+    - `devices` (classes,): the number of devices that a pod claims.
+    - `wants`: device requests, by the class index of the original problem.
+    - `scale`: the factor that makes device capacities integers.
+    - `loose`: whether only capacity and devices couple the pods.
     """
 
     classes: tuple[LikePods, ...]
@@ -102,7 +76,7 @@ class TypeRound:
 
     @cached_property
     def sizes(self) -> Ints:
-        """How many pods wait of each class; int64[classes]."""
+        """Pending pods per class; int64[classes]."""
         return np.array([cls.size for cls in self.classes], dtype=np.int64)
 
     def demand(self, kind: LikeNodes) -> dict[int, int]:

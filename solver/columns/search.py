@@ -1,13 +1,10 @@
-"""The search by node types: bounds of the tiers of placed pods, and a plan near them.
+"""Search over node types: upper bounds for the `scheduled` tiers, and a plan close to them.
 
-    1. The round as node types (`solver.columns.reading`), with the patterns of their devices
-       (`device_patterns`).
-    2. Its relaxation bounds every tier, and is where the columns begin (`type_relaxation`).
-    3. Column generation bounds the tiers once more (`generation`), and dives make plans (`dive`). Where all
-       pods fit in fractions, columns that leave much room are tried first.
+1. Aggregate the round (`reading`) and list the device patterns (`device_patterns`).
+2. Solve the relaxation, which bounds every tier and seeds the columns (`type_relaxation`).
+3. Tighten the bounds by column generation (`generation`) and build plans (`dive`).
 
-Priorities are one sum, weighted so that their order is kept; where weights would be too large, there is no
-plan.
+Priorities form one lexicographically weighted sum. If the weights are too large, no plan is built.
 """
 
 from __future__ import annotations
@@ -19,7 +16,7 @@ import numpy as np
 from ortools.util.python.solve_interrupter import SolveInterrupter
 
 from .device_patterns import patterns_of
-from .dive import Dives, worth
+from .dive import Dives, total_weight
 from .generation import Columns
 from .reading import type_round
 from .type_relaxation import TypeRelaxation
@@ -39,14 +36,7 @@ if TYPE_CHECKING:
 
 
 class ColumnSearch:
-    """The search in one round.
-
-    Attributes
-    ----------
-    round : TypeRound
-    levels : tuple of int
-        Priorities of pods, the highest first.
-    """
+    """The search in one round; `levels` are the pod priorities, highest first."""
 
     def __init__(self, round_: TypeRound, relaxation: TypeRelaxation, params: ColumnParams) -> None:
         self.round, self._relaxation, self._params = round_, relaxation, params
@@ -58,7 +48,7 @@ class ColumnSearch:
 
     @classmethod
     def of(cls, problem: Problem, params: ColumnParams, evictable: Evictable) -> ColumnSearch | None:
-        """Prepare the search; None where the round is of another sort, or too large."""
+        """Prepare the search; None if the round is unsupported, or too large."""
         round_ = type_round(problem, params.most_types, evictable)
         if round_ is None:
             return None
@@ -75,13 +65,7 @@ class ColumnSearch:
             self._columns.stop()
 
     def bounds(self, values: Mapping[int, int], until: Deadline) -> dict[int, int]:
-        """Bound how many pods of each priority are placed.
-
-        Parameters
-        ----------
-        values : mapping
-            Priority -> how many are placed in a plan: each bound holds of plans with no fewer of those above.
-        """
+        """Bound the scheduled pods of each priority, given at least `values` at the higher priorities."""
         found: dict[int, int] = {}
         held: dict[int, int] = {}
         for level in self.levels:
@@ -103,13 +87,7 @@ class ColumnSearch:
         seed: int,
         until: Deadline,
     ) -> list[Filled]:
-        """Fill the nodes until all bounds known are reached or time is out; maybe no node.
-
-        Parameters
-        ----------
-        known : mapping
-            Priority -> a bound of how many are placed.
-        """
+        """Fill nodes, possibly none, until the `known` bound of each priority or the deadline is reached."""
         weights = self.weights
         if weights is None or self._stopped:
             return []
@@ -129,16 +107,13 @@ class ColumnSearch:
             dives = Dives(columns, weights, seed, self._params)
             dives.first(start, end)
             dives.improve(target if columns.bound is None else min(target, columns.bound), end)
-            best = max(best, dives.filled, key=partial(worth, weights))
+            best = max(best, dives.filled, key=partial(total_weight, weights))
             if dives.worth >= target or self._stopped:
                 break
         return best
 
     def _relaxations(self, weights: Ints, every: int, until: Deadline) -> Iterator[tuple[Relaxed, Deadline]]:
-        """Yield what columns may start from, each with the end of its time.
-
-        Where all pods fit in fractions, that they shall leave much room comes first.
-        """
+        """Yield starting relaxations with deadlines; if all pods fit, the one that saves capacity first."""
         if self._relaxed is None:
             seconds = max(until.remaining, 0.01)
             self._relaxed = self._relaxation.solve(weights, {}, seconds, self._interrupter)
@@ -172,7 +147,7 @@ class ColumnSearch:
 
     @cached_property
     def weights(self) -> Ints | None:
-        """What a pod of each class is worth, more than all of lower priorities; None if that is too much."""
+        """Class weights, each above the total of all lower priorities; None if they are too large."""
         weights = np.zeros(len(self.round.classes), dtype=np.int64)
         weight = 1
         for level in reversed(self.levels):

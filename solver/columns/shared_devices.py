@@ -1,13 +1,12 @@
-"""Devices that pods share by one capacity: which claims want them, what each takes, and what is left.
+"""Devices shared through one consumable capacity: requests, share sizes and free capacity.
 
-They are read only where nothing but what forbids depends on more than what stands on one node and on how
-often:
+A round is supported if:
 
-- no claim that a waiting pod has gives devices back;
-- a pod has one claim at most, of its own, with one request for a number of devices without constraints;
-- the devices of a node are shared ones of this node alone, with one capacity and no counters, and every claim
-  that may have some of them may have any;
-- a claim for several shares asks for more than half of each device, so that they are on different ones.
+- no pending pod's claim releases devices;
+- a pod has at most one claim, private, with one unconstrained request for a number of devices;
+- devices are node-local and shared, with one capacity and no counters;
+- a claim matches all devices of a node or none;
+- a claim for several shares requests over half of each device, so that the devices are distinct.
 
 Source: docs/model.md; KEP-5075.
 """
@@ -31,14 +30,14 @@ if TYPE_CHECKING:
 
 
 class Evictable(Enum):
-    """What becomes of the running pods that a plan may evict."""
+    """Whether possible victims count as running or as evicted."""
 
     STAY = auto()
     GONE = auto()
 
 
 def shared_devices(problem: Problem, evictable: Evictable) -> SharedDevices | None:
-    """Return the devices of a round, where it has any."""
+    """Return the round's devices, if it has any."""
     devices = problem.devices
     if devices is None:
         return None
@@ -46,7 +45,7 @@ def shared_devices(problem: Problem, evictable: Evictable) -> SharedDevices | No
 
 
 def devices_left(problem: Problem, node: int, want: Want) -> list[tuple[Device, Fraction]]:
-    """Return the devices of a node that a want may have while nobody leaves, and what each has left."""
+    """Return a node's devices that match a request, with their free capacity before any eviction."""
     shared = shared_devices(problem, Evictable.STAY)
     assert shared is not None, "device requests require a round with devices"
     return [(device, shared.left(device)) for device in shared.options(want, node)]
@@ -62,7 +61,7 @@ class SharedDevices:
         self._left: dict[int, Fraction | None] = {}
 
     def _read_held(self) -> dict[tuple[int, str], Fraction] | None:
-        """Sum up what claims hold of the capacities of each device; None where one may give devices back."""
+        """Sum the allocated capacity of each device; None if a claim may release devices."""
         devices, held = self._devices, dict[tuple[int, str], Fraction]()
         gone = {i for v in self._problem.victims for i in v.pods} if self._gone else set()
         for key, allocation in devices.claims.allocations.items():
@@ -79,12 +78,12 @@ class SharedDevices:
         return held
 
     def left(self, device: Device) -> Fraction:
-        """Return what a shared device of one capacity has left."""
+        """Return a shared device's free capacity."""
         [(name, capacity)] = capacities(device.spec, device.id.driver).items()
         return capacity.value - (self._held or {}).get((device.identity, name), Fraction(0))
 
     def options(self, want: Want, node: int) -> list[Device]:
-        """Return the devices of a node that a want may have."""
+        """Return a node's devices that match a request."""
         return [device for _, devices in self._devices.options(want, node) for device in devices]
 
     def blocked(self, cls: PodClass) -> bool:
@@ -92,7 +91,7 @@ class SharedDevices:
         return cls.pod in self._devices.blocked
 
     def wants(self) -> dict[int, Want] | None:
-        """Return what the claims of each class want, by its index; None where some are of another sort."""
+        """Return the device request by class index; None if any is unsupported."""
         devices = self._devices
         if self._held is None or devices.apart or devices.blurred or devices.common:
             return None
@@ -106,7 +105,7 @@ class SharedDevices:
         return wants
 
     def _want(self, cls: PodClass) -> Want | None:
-        """Return what the claim of a class wants; None where it is not a number of devices alone."""
+        """Return a class's device request; None unless it is a plain number of devices."""
         keys = self._devices.private.get(cls.pod, ())
         specs = [self._devices.spec(key) for key in keys]
         if len(specs) != 1 or specs[0].constraints or len(specs[0].requests) != 1:
@@ -119,10 +118,9 @@ class SharedDevices:
     def amounts(
         self, node: int, wants: Sequence[Want | None]
     ) -> tuple[list[Fraction], list[Fraction]] | None:
-        """Return what each want takes of a device of a node, and what its devices have left.
+        """Return each request's share size and each device's free capacity; None if unsupported.
 
-        A want takes nothing where it finds none, or where None stands for it. None where devices are of
-        another sort.
+        The size is 0 for a request that is None or matches no device of the node.
         """
         sizes: list[Fraction] = []
         here: list[Device] = []
@@ -138,10 +136,7 @@ class SharedDevices:
         return sizes, [self.left(device) for device in here]
 
     def _size(self, want: Want, devices: Sequence[Device]) -> Fraction | None:
-        """Return what a want takes of each of some devices, 0 where there are none.
-
-        None where devices are of another sort, or where that differs or is nothing.
-        """
+        """Return a request's share size, 0 without devices; None if it is unsupported, uneven or zero."""
         amounts: set[Fraction] = set()
         for device in devices:
             left = self._plain(device)
@@ -154,7 +149,7 @@ class SharedDevices:
         return size if size > 0 or not devices else None
 
     def _plain(self, device: Device) -> Fraction | None:
-        """Return what a device has left; None where it is not shared by one capacity on one node alone."""
+        """Return a device's free capacity; None unless it is node-local and shared by one capacity."""
         if device.number not in self._left:
             kind = self._devices.kind(device)
             plain = kind.shared and kind.holder is None and not kind.wide and not device.counters

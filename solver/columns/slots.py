@@ -1,4 +1,4 @@
-"""What filled nodes have open: places for pods of a class, and for their shares devices with patterns."""
+"""The pod slots and device shares that filled nodes offer."""
 
 from __future__ import annotations
 
@@ -22,16 +22,7 @@ if TYPE_CHECKING:
 
 
 class Slots:
-    """The places that filled nodes have; each device has the pattern that it was given.
-
-    Attributes
-    ----------
-    round : TypeRound
-    open : ints, shape (classes, nodes)
-        How many pods of each class still come to each node.
-    class_of : dict
-        Waiting pod -> its place among the classes of the round.
-    """
+    """`open` (classes, nodes) counts the unused slots; `class_of` maps a pending pod to its class."""
 
     def __init__(self, problem: Problem, round_: TypeRound, filled: Iterable[Filled]) -> None:
         self.round, self._problem = round_, problem
@@ -53,7 +44,7 @@ class Slots:
             self.open[:, node] = column.pods
 
     def devices(self, pod: int, node: int) -> dict[str, Allocation]:
-        """Return what a pod's claim gets if it takes the next place on a node; nothing without a claim."""
+        """Return a pod's allocation in the node's next slot; empty without a claim."""
         want = self._wants.get(pod)
         if want is None:
             return {}
@@ -63,7 +54,7 @@ class Slots:
         return {key: write(key, picks, self._problem.cluster.node_names[node])}
 
     def take(self, pod: int, node: int) -> dict[str, Allocation]:
-        """Give a pod the next place on a node; return what its claim gets."""
+        """Give a pod the node's next slot and return its allocation."""
         found = self.devices(pod, node)
         self.open[self.class_of[pod], node] -= 1
         for _ in range(self._wants[pod].count if pod in self._wants else 0):

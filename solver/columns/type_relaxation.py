@@ -1,24 +1,23 @@
-"""The relaxation of a round by node types: pods of each class, and patterns of the devices, as fractions.
+"""The linear relaxation over node types and device patterns.
 
 With y[c,t] pods of class c on the nodes of type t, and λ[p,t] devices of them that have pattern p:
 
     Σ_t y[c,t] <= size_c
-    Σ_c request_r(c)·y[c,t] <= nodes_t·room_r(t)                      each resource r, and pod slots
+    Σ_c request_r(c)·y[c,t] <= nodes_t·free_r(t)                      each resource r, and pod slots
     Σ_{c of size s} devices_c·y[c,t] <= Σ_p a_ps·λ[p,t]               each size s of shares
     Σ_{p of units u} λ[p,t] <= nodes_t·devices_u(t)                   devices with u units left
-    Σ over classes of a priority y[c,t] >= what is held               each priority above
+    Σ over classes of a priority y[c,t] >= fixed value                each priority above
 
-Each row is a sum of rows of the model over the nodes of a type, with the shares on every device in place of
-their sum: whatever a plan puts on a device is part of a pattern. So it bounds every plan, and knows of a
-share what the linear relaxation of the model does not, that it lies on one device. Bounds are evaluated
-exactly from the duals (`solver.bounds.lp_relaxation`).
+Each row sums the model's rows over a node type, and every feasible device load is contained in a pattern, so
+the bound holds for every plan. Unlike the model's own relaxation, it cannot split a share across devices.
+Bounds are evaluated exactly from the duals (`solver.bounds.lp_relaxation`).
 
-Where all pods fit with room to spare, its duals are zero and tell no node from another. There the least part
-f of all nodes is asked for that has room for every pod, in the same rows:
+If all pods fit with capacity to spare, the duals are zero and give no guidance. The same rows then minimise
+the fraction f of the nodes that holds every pod:
 
     minimise f:   Σ_t y[c,t] = size_c,   f·nodes_t in place of nodes_t
 
-What more room on the nodes of a type would take off f is what it costs to use one of them.
+The dual values of a type's capacity give the cost of using one of its nodes.
 
 Source: Gilmore and Gomory, A linear programming approach to the cutting-stock problem.
 """
@@ -47,38 +46,23 @@ if TYPE_CHECKING:
     from .round import LikeNodes, TypeRound
 
 
-class Worth(NamedTuple):
-    """What placing pods is worth, and what using nodes takes off it.
-
-    Attributes
-    ----------
-    pods : ints, shape (classes,)
-        What a placed pod of each class is worth.
-    nodes : floats, shape (types,)
-        What it costs to put anything on a node of each type.
-    """
+class Objective(NamedTuple):
+    """The objective: the weight of a scheduled pod, (classes,), and the cost of a used node, (types,)."""
 
     pods: Ints
     nodes: Floats
 
 
 class Relaxed(NamedTuple):
-    """A bound of what a plan is worth, and a solution of the relaxation.
+    """An upper bound on the objective `worth`, and a solution of the relaxation.
 
-    Attributes
-    ----------
-    worth : Worth
-        What is maximised.
-    duals : floats, shape (classes,)
-        What one more pod of each class would add.
-    pods : floats, shape (types, classes)
-        How many pods of each class stand on the nodes of each type.
-    regrets : list of floats
-        By node type, how far each pattern of its devices is from being of use at these duals.
+    - `duals` (classes,): the marginal value of a pod.
+    - `pods` (types, classes): the fractional pod counts.
+    - `regrets`: per node type, the reduced cost of each device pattern.
     """
 
     bound: int
-    worth: Worth
+    worth: Objective
     duals: Floats
     pods: Floats
     regrets: list[Floats]
@@ -92,7 +76,7 @@ class TypeRelaxation:
         self._high: list[int] = []
         self._pod: list[int] = []
         self._rows: list[tuple[list[int], list[int], int]] = []
-        self._rooms: list[tuple[int, int]] = []
+        self._capacity_rows: list[tuple[int, int]] = []
         self._place: dict[tuple[int, int], int] = {}
         self._taken: list[list[int]] = []
         of_class: dict[int, list[int]] = {}
@@ -112,15 +96,7 @@ class TypeRelaxation:
         seconds: float,
         interrupter: SolveInterrupter | None = None,
     ) -> Relaxed | None:
-        """Solve it; None where the solver has no duals or no values.
-
-        Parameters
-        ----------
-        weights : ints, shape (classes,)
-            What a placed pod of each class is worth.
-        held : mapping
-            Priorities -> how many pods of them are placed at least.
-        """
+        """Maximise `weights` (classes,) with at least `held` pods per priority; None if the solver fails."""
         pod = np.array(self._pod, dtype=np.int64)
         counted = pod >= 0
         priorities = np.array([cls.priority for cls in self._round.classes], dtype=np.int64)
@@ -135,25 +111,25 @@ class TypeRelaxation:
             duals[index] = max(-found.duals[row], 0.0)
         return Relaxed(
             bound=-safe_bound(rows, cost, found.duals),
-            worth=Worth(weights, np.zeros(len(self._round.types))),
+            worth=Objective(weights, np.zeros(len(self._round.types))),
             duals=duals,
             pods=self._pods(found.values),
-            regrets=self._regrets(rows, cost, found.duals),
+            regrets=self._pattern_costs(rows, cost, found.duals),
         )
 
     def spare(
         self, weights: Ints, seconds: float, interrupter: SolveInterrupter | None = None
     ) -> Relaxed | None:
-        """Place every pod on the least part of all nodes; None where they do not fit or the solver fails.
+        """Place every pod on the smallest fraction of the nodes; None if infeasible or the solver fails.
 
-        Pods are worth more here than what they take of nodes, in the proportions of `weights`.
+        `weights` are scaled so that each pod's value exceeds the cost of the capacity that it uses.
         """
         sizes, numbers = self._round.sizes, np.array([len(kind.nodes) for kind in self._round.types])
         if len(self._size_row) < len(sizes):
             return None
         part = len(self._high)
         stated = list(self._rows)
-        for row, _ in self._rooms:
+        for row, _ in self._capacity_rows:
             variables, amounts, ceiling = stated[row]
             stated[row] = ([*variables, part], [*amounts, -ceiling], 0)
         rows = _rows([*self._high, 1], stated)
@@ -164,32 +140,32 @@ class TypeRelaxation:
         if found.duals is None or found.values is None:
             return None
         nodes_cost, takes = np.zeros(len(numbers)), np.zeros(len(sizes))
-        for row, t in self._rooms:
+        for row, t in self._capacity_rows:
             nodes_cost[t] += max(-found.duals[row], 0.0) * self._rows[row][2] / numbers[t]
         for index, row in self._size_row.items():
             takes[index] = max(found.duals[row], 0.0)
-        worth = Worth(weights * (1 + ceil((takes / weights).max(initial=0.0))), nodes_cost)
+        objective = Objective(weights * (1 + ceil((takes / weights).max(initial=0.0))), nodes_cost)
         return Relaxed(
-            bound=floor(worth.pods @ sizes - nodes * (1 + found.values[part]) / 2),
-            worth=worth,
-            duals=worth.pods - takes,
+            bound=floor(objective.pods @ sizes - nodes * (1 + found.values[part]) / 2),
+            worth=objective,
+            duals=objective.pods - takes,
             pods=self._pods(found.values),
-            regrets=self._regrets(rows, cost, found.duals),
+            regrets=self._pattern_costs(rows, cost, found.duals),
         )
 
     def _pods(self, values: Floats) -> Floats:
-        """Return how many pods of each class stand on the nodes of each type."""
+        """Return the pod counts, (types, classes)."""
         pods = np.zeros((len(self._round.types), len(self._round.classes)))
         for (t, index), variable in self._place.items():
             pods[t, index] = values[variable]
         return pods
 
-    def _regrets(self, rows: Rows, cost: Ints, duals: Floats) -> list[Floats]:
+    def _pattern_costs(self, rows: Rows, cost: Ints, duals: Floats) -> list[Floats]:
         reduced = _reduced(rows, cost, duals)
         return [reduced[taken] for taken in self._taken]
 
     def _stated(self, floors: Sequence[tuple[Ints, int]]) -> Rows:
-        """Write all rows, those of what is held last."""
+        """Build all rows, with those of the fixed tiers last."""
         held = [(variables.tolist(), [1] * len(variables), HIGHEST) for variables, _ in floors]
         rows = _rows(self._high, [*self._rows, *held])
         rows.floor[len(self._rows) :] = [least for _, least in floors]
@@ -205,16 +181,16 @@ class TypeRelaxation:
         round_, number = self._round, len(kind.nodes)
         most = np.minimum(round_.sizes, kind.limits * number)
         pods = {c: self._new(int(most[c]), c) for c in np.flatnonzero(most > 0).tolist()}
-        for r, room in enumerate(kind.room.tolist()):
+        for r, capacity in enumerate(kind.room.tolist()):
             asking = {c: int(round_.requests[c, r]) for c in pods if round_.requests[c, r] > 0}
             if asking:
                 unit = gcd(*asking.values())
                 amounts = [amount // unit for amount in asking.values()]
-                # all that is asked for is within 64 bits; what many nodes have together may not be
+                # total requests fit in 64 bits, but total capacity may not
                 every = sum(int(most[c]) * amount for c, amount in zip(asking, amounts, strict=True))
-                if number * room // unit <= every:
-                    self._rooms.append((len(self._rows), t))
-                self._rows.append(([pods[c] for c in asking], amounts, min(number * room // unit, every)))
+                if number * capacity // unit <= every:
+                    self._capacity_rows.append((len(self._rows), t))
+                self._rows.append(([pods[c] for c in asking], amounts, min(number * capacity // unit, every)))
         shares: dict[int, tuple[list[int], list[int]]] = {}
         for c, variable in pods.items():
             if kind.sizes[c]:
@@ -225,13 +201,13 @@ class TypeRelaxation:
         self._taken.append([self._new(number * number_of(kind, pattern.units)) for pattern in patterns])
         for pattern, variable in zip(patterns, self._taken[-1], strict=True):
             devices.setdefault(pattern.units, []).append(variable)
-            for size, often in pattern.shares:
+            for size, count in pattern.shares:
                 if size in shares:
                     shares[size][0].append(variable)
-                    shares[size][1].append(-often)
+                    shares[size][1].append(-count)
         self._rows += [(variables, amounts, 0) for variables, amounts in shares.values()]
         for units, found in devices.items():
-            self._rooms.append((len(self._rows), t))
+            self._capacity_rows.append((len(self._rows), t))
             self._rows.append((found, [1] * len(found), number * number_of(kind, units)))
         return pods
 
@@ -255,7 +231,7 @@ def _rows(high: Sequence[int], stated: Sequence[tuple[Sequence[int], Sequence[in
 
 
 def _reduced(rows: Rows, cost: Ints, duals: Floats) -> Floats:
-    """Return what one more of each variable adds to the cost beyond what the rows pay for it."""
+    """Return each variable's reduced cost."""
     terms = rows.terms
     number = np.diff(terms.start)
     paid = np.repeat(duals, number) * terms.value

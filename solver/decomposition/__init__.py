@@ -1,1 +1,1 @@
-"""Independent components of a round, solved apart, and where that work runs."""
+"""Solve the independent components of a round separately."""

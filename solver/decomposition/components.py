@@ -1,17 +1,14 @@
-"""Independent parts of a round: pods and nodes that nothing ties to the rest.
+"""The independent components ("parts") of a round.
 
-Two things belong to one part when a chain of ties joins them. A tie is
+They are the connected components of these links:
 
-- a node and each class that may stand there (resources, ports, disks, limits, preemption);
-- what can matter to each other on different nodes by a family (`Family.ties`): carriers of a constraint and
-  what it counts, members of a group, victims of a budget, users of a claim;
-- what a preference adds to that (`Preference.ties`);
-- what an order must look at together (`solver.ordering.components`).
+- a class and its feasible nodes (resources, ports, disks, limits, preemption);
+- coupling constraints (`Family.ties`): a constraint and the pods that it counts, group members, victims of a
+  budget, users of a claim;
+- preferences (`Preference.ties`) and order dependencies (`solver.ordering.components`).
 
-What cannot change (running pods that no plan evicts, nodes where no pending pod can be placed) ties nothing:
-it is a constant on both sides. So the filters of a pod of one part never see a step of another part, and the
-admissible plans of the round are exactly the unions of one admissible plan for each part, interleaved in any
-way.
+Pods that no plan evicts and nodes that fit no pending pod are constants and link nothing. No filter sees a
+step of another part, so the round's admissible plans are exactly the interleavings of one per part.
 """
 
 from __future__ import annotations
@@ -33,18 +30,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Part:
-    """Pods of the queue that can be planned independently of the others.
+    """Pending pods that can be planned independently, and their feasible nodes.
 
-    Attributes
-    ----------
-    pods : tuple of int
-        Pods of the queue, by number.
-    nodes : frozenset of int
-        Where they may stand.
-    weight : int
-        Pairs of a class and a node: the size of the model, roughly.
-    own_moves : bool
-        Whether moves without a pod belong here: claims are deallocated.
+    `weight` counts (class, node) pairs, to estimate the model's size. `own_moves` says whether claim
+    deallocations belong to this part.
     """
 
     pods: tuple[int, ...]
@@ -62,13 +51,13 @@ class Part:
 
 
 def find_parts(problem: Problem, prefer: str = "none") -> list[Part]:
-    """Divide a round, the smallest part first; pods that can stand nowhere are parts of their own."""
+    """Split a round into parts, smallest first; pods without a feasible node form their own."""
     ties = _Ties(problem.cluster.n_nodes, len(problem.classes))
     for cls in problem.classes:
         ties.join([cls], np.flatnonzero(cls.mask).tolist())
     for classes, victims in _ties(problem, prefer):
         if ties.one:
-            break  # most clusters are one by their nodes already
+            break  # shared nodes alone connect most clusters
         ties.join(classes, [v.node for v in victims])
     found = []
     for classes, nodes in ties.components(problem.classes):
@@ -80,7 +69,7 @@ def find_parts(problem: Problem, prefer: str = "none") -> list[Part]:
 
 
 def merged(parts: Iterable[Part], least: int) -> list[Part]:
-    """Put small parts together until each has at least this weight: starting a search has a price."""
+    """Merge small parts up to a minimum weight, because each search has a startup cost."""
     found: list[Part] = []
     heap: Part | None = None
     for part in parts:
@@ -103,7 +92,7 @@ class _Ties:
         self._label = np.arange(nodes + classes)
 
     def join(self, classes: Iterable[PodClass], nodes: Iterable[int]) -> None:
-        """Make one component of all that is given."""
+        """Merge the components of some classes and nodes."""
         members = [*nodes, *(self._nodes + c.index for c in classes)]
         labels = np.unique(self._label[members])
         if len(labels) > 1:
@@ -124,7 +113,7 @@ class _Ties:
 
 
 def _ties(problem: Problem, prefer: str) -> Iterator[Tie]:
-    """Yield what the families and the preference tie, and what an order ties."""
+    """Yield the links from constraint families, the preference and order dependencies."""
     for family in ENCODERS:
         yield from family.ties(problem)
     if prefer in PREFERENCES:

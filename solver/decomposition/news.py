@@ -1,4 +1,4 @@
-"""What is known of a round while its parts are searched."""
+"""Combine the progress reports of a round's parts."""
 
 from __future__ import annotations
 
@@ -39,5 +39,5 @@ class News:
             self._bounds[name][part] = bounds[name]
 
     def _sum(self, tier: str, known: Mapping[str, Mapping[int, int]]) -> int | None:
-        base, told = self._base[tier], known[tier]
-        return base + sum(v - base for v in told.values()) if len(told) == self._parts else None
+        base, reported = self._base[tier], known[tier]
+        return base + sum(v - base for v in reported.values()) if len(reported) == self._parts else None

@@ -1,4 +1,4 @@
-"""The outcome of a round and those of its parts: one from the other."""
+"""Split and merge outcomes by part."""
 
 from __future__ import annotations
 

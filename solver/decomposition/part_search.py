@@ -29,7 +29,7 @@ LEAST_SECONDS: Final = 0.01
 
 @dataclass(frozen=True)
 class Shared:
-    """What all parts need; the cluster is not pickled, but built again in another process."""
+    """Data shared by all parts. Other processes rebuild the cluster instead of unpickling it."""
 
     snapshot: Snapshot
     options: SolveOptions
@@ -109,9 +109,9 @@ def unsearched_part(cluster: Cluster, candidate: Outcome, prefer: str, *, interr
 
 
 def in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
-    """Greedy's outcome in a part: it may be admissible there though it is not as a whole.
+    """Check greedy's outcome in a part, in which it may be admissible even if the whole is not.
 
-    Its steps are followed once more: a victim that no plan evicts is in no part, and its room is not free.
+    The steps are replayed, because a victim that no plan may evict belongs to no part and frees no capacity.
     """
     if greedy.admissible:
         return greedy

@@ -1,7 +1,7 @@
-"""The record of a round that was searched by its parts: what the parts knew, added up moment by moment.
+"""Sum the parts' search histories into the round's.
 
-Values and bounds add up as they do in the end (`search`): the parts' bounds of a tier only while every part
-has proven the tiers above; otherwise the bounds that hold of every plan.
+As in `search`, a tier's bounds add up only while every part has proven the higher tiers. Otherwise the
+unconditional bounds are used.
 """
 
 from __future__ import annotations
@@ -19,17 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class PartRecord:
-    """What a part knew.
-
-    Attributes
-    ----------
-    points : sequence of SearchPoint
-        In seconds of the round.
-    before : mapping
-        Tier to the value that was known before the part was searched.
-    always : mapping
-        Tier to the bound that holds of every plan.
-    """
+    """A part's points in the round's time, and each tier's initial value and unconditional bound."""
 
     points: Sequence[SearchPoint]
     before: Mapping[str, int]
@@ -37,14 +27,7 @@ class PartRecord:
 
 
 def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[SearchPoint]:
-    """Return the points of the round.
-
-    Parameters
-    ----------
-    base : sequence of TierValue
-        The tiers without any plan, as valued for the whole round; each part's values have that in them.
-    parts : sequence of PartRecord
-    """
+    """Return the round's points; `base` has the empty plan's values, which every part's values include."""
     sums = {tier.name: _Sum(tier, parts) for tier in base}
     moments = sorted(
         (
@@ -63,20 +46,14 @@ def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[Sea
         for tier in sums.values():
             value, bound = tier.now(proven_above)
             proven_above &= tier.proven
-            if tier.told != (value, bound):
-                tier.told = value, bound
+            if tier.reported != (value, bound):
+                tier.reported = value, bound
                 found.append(SearchPoint(seconds=seconds, tier=tier.name, value=value, bound=bound))
     return found
 
 
 class _Sum:
-    """One tier, added up over the parts.
-
-    Attributes
-    ----------
-    told : tuple or None
-        The last value and bound of the round.
-    """
+    """One tier summed over the parts; `reported` is its last value and bound."""
 
     def __init__(self, base: TierValue, parts: Sequence[PartRecord]) -> None:
         self.name, self._sense, self._base = base.name, base.sense, base.value
@@ -85,10 +62,10 @@ class _Sum:
         self._bounds = list(self._always)
         self._value, self._bound, self._least = sum(self._values), sum(self._bounds), sum(self._always)
         self._open = sum(v != b for v, b in zip(self._values, self._bounds, strict=True))
-        self.told: tuple[int, int] | None = None
+        self.reported: tuple[int, int] | None = None
 
     def move(self, k: int, point: SearchPoint) -> None:
-        """Take over what a part knows from now on."""
+        """Update a part's value and bound."""
         bound = self._always[k] if point.bound is None else point.bound
         self._value += point.value - self._values[k]
         self._bound += bound - self._bounds[k]

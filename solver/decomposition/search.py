@@ -66,10 +66,7 @@ _BOUNDING_SHARE = 0.03
 
 @dataclass(frozen=True)
 class RoundResult:
-    """What the search of a round came to.
-
-    `bounds` gives each tier's bound and whether the best plan attains it; `points` say what was known when.
-    """
+    """A round's best plan, each tier's (bound, whether attained), and the search history."""
 
     best: Outcome
     valuation: ObjectiveVector
@@ -91,20 +88,10 @@ def search_round(
     watch: ProgressListener = unwatched,
     warm_start: WarmStart = COLD,
 ) -> RoundResult:
-    """Search a round, by its parts where there are several that are large enough.
+    """Search a round, split into parts if several reach the weight `least` (default `LEAST`).
 
-    Parameters
-    ----------
-    greedy : Outcome
-        A candidate where it is admissible, as a whole or in a part.
-    start : float
-        When the round's time began, on the monotonic clock.
-    least : int, optional
-        Weight below which parts are put together; `LEAST` by default.
-    watch : ProgressListener
-        Hears of classes and models being built.
-    warm_start : WarmStart
-        What an earlier round leaves for this one; its bounds serve a round that is searched as a whole.
+    `greedy` is a candidate wherever it is admissible. `start` is the round's start on the monotonic clock.
+    The bounds of `warm_start` apply only if the round is not split.
     """
     deadline = Deadline(start + options.time_limit)
     try:
@@ -112,7 +99,7 @@ def search_round(
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
-    if not deadline.expired:  # otherwise what costs no search is done for all parts at once
+    if not deadline.expired:  # out of time, one pass over the whole round is cheaper
         parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(LEAST if least is None else least, weight // MOST))
@@ -244,7 +231,7 @@ class _Parts:
                 result.bounds[tier.name] if above else result.trivial_bounds[tier.name] for result in results
             ]
             bound = base + sum(b - base for b in bounds)
-            # what costs in one part costs nothing more than nothing in all of them
+            # a cost is never negative
             known.tell(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
             above &= all(result.bounds[tier.name] == result.values[tier.name] for result in results)
         if not above and not interrupted and self._problem.fits_in_64_bits:
@@ -261,7 +248,7 @@ class _Parts:
         )
 
     def _record(self, number: int, part: PartResult) -> PartRecord:
-        """Return what a part knew, in the round's seconds; before its search, greedy's plan or nothing."""
+        """Return a part's history in the round's time, starting from greedy's plan or the empty one."""
         begun = self._begun.get(number, 0.0)
         points = [
             point.model_copy(update={"seconds": round(begun + point.seconds, 3)}) for point in part.points

@@ -1,4 +1,4 @@
-"""What is known of a round, or of a part of one, that there was no time to search."""
+"""The result of a round or part that there was no time to search."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Unsearched:
-    """Greedy's plan, or the plan that does nothing, and bounds that hold of every plan."""
+    """Greedy's plan, or the plan that does nothing, and bounds that hold for every plan."""
 
     best: Outcome
     valuation: ObjectiveVector
@@ -39,7 +39,7 @@ class Unsearched:
 
 
 def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
-    """Return what is known without a search; greedy's outcome counts where it is a plan."""
+    """Return trivial bounds, with greedy's outcome if it is admissible."""
     best = Outcome()
     if greedy.admissible:
         best = derive_nominations(cluster, State.initial(cluster), greedy.moves, greedy.allocations)
@@ -50,24 +50,9 @@ def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
 def classes(
     cluster: Cluster, start: float, deadline: Deadline, watch: ProgressListener = unwatched
 ) -> Problem:
-    """Build the classes of a round, or of a part of one.
+    """Build the classes of a round or part, or raise OutOfTime.
 
-    Without them nothing can be said of it, so a share of what was spent until now is for that, even where the
-    deadline comes before. The search then knows that no time is left.
-
-    Parameters
-    ----------
-    start : float
-        When the time of the round or the part began, on the monotonic clock.
-    deadline : Deadline
-        Its end.
-    watch : ProgressListener
-        Hears of classes being built.
-
-    Raises
-    ------
-    OutOfTime
-        Where that takes longer.
+    Every bound needs them, so this may overrun the deadline by a share of the time since `start` (monotonic).
     """
     moment = default_params().last_classes(monotonic() - start)
     return build_problem(cluster, max(deadline, Deadline.after(moment)).enforcing(watch))

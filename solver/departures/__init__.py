@@ -1,1 +1,1 @@
-"""Who leaves each node as a whole: a bound of evictions, and plans near it, where few pods share a node."""
+"""Column generation over victim sets: eviction bounds and plans for nodes that hold few pods."""

@@ -1,4 +1,4 @@
-"""Column generation over the types of nodes, and the bound that each round of it proves."""
+"""Column generation over victim sets. Every iteration proves a lower bound."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .choices import list_choices
 from .demand import demand_of, scarce_resources
 from .groups import Groups
 from .kinds import Kinds
-from .lagrangian import SCALE, Prices, evaluate
+from .lagrangian import SCALE, DualValues, evaluate
 from .master import Master
 from .params import DEFAULT
 
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from .lagrangian import Best
     from .params import DepartureParams
 
-# The largest price, in victims: sums of prices of all pods are within 64 bits.
+# Largest dual value, in victims; it keeps sums over all pods within 64 bits.
 HIGHEST = 1024.0
 
 
 class Column(NamedTuple):
-    """A type of nodes, a choice of who leaves, and the pods that come, by row of the demand."""
+    """A node type, a victim set, and the newly scheduled pods by demand row."""
 
     kind: int
     choice: int
@@ -42,16 +42,7 @@ class Column(NamedTuple):
 
 
 class Departures:
-    """Who leaves each node, for one demand.
-
-    Attributes
-    ----------
-    kinds : Kinds
-    demand : Demand
-    choices : Choices
-    known : list of Column
-        All columns that were found, in the order of the master.
-    """
+    """Column generation for one demand; `known` has all columns found, in the master's order."""
 
     def __init__(
         self,
@@ -67,15 +58,12 @@ class Departures:
         self.known: dict[Column, None] = {}
         self._groups = Groups(choices, len(kinds.kinds), params.most_groups)
         self._of_groups: list[GroupColumn] = []
-        self._best: tuple[Prices, Best] | None = None
+        self._best: tuple[DualValues, Best] | None = None
 
     def bound(self, name: str, held: Mapping[str, int], until: Deadline, attained: int) -> int | None:
-        """Bound a tier from below, given the tiers held; None where no prices were found.
+        """Return a tier's lower bound given the fixed tiers, or None without dual values.
 
-        Parameters
-        ----------
-        attained : int
-            The value that the best plan has: a bound that reaches it ends the search.
+        The search ends once the bound reaches `attained`, the incumbent's value.
         """
         params, center = self.params, self._initial_duals(name, held, until)
         if center is None:
@@ -110,7 +98,7 @@ class Departures:
         return -(-bound // SCALE)
 
     def by_ladder(self, kind: int, node: int) -> list[list[VictimClass]]:
-        """Return the victims of a node by ladder of its type, those that leave first before the others."""
+        """Return a node's victims for each ladder of its type, in eviction order."""
         rows = self._scarce.rows
         alone = len(rows) == 1
         found = []
@@ -130,8 +118,8 @@ class Departures:
         nowhere = np.zeros(0, dtype=np.int64)
         master = Master(self.kinds, demand, nowhere, name, held)
         reached: Bools = np.asarray((demand.limit > 0).any(axis=0))
-        # What all nodes have may be beyond 64 bits; first prices need not be exact.
-        room = np.maximum(scarce.free[:, reached], 0).sum(axis=1, dtype=np.float64)
+        # Total capacity may exceed 64 bits, and the initial dual values need not be exact.
+        capacity = np.maximum(scarce.free[:, reached], 0).sum(axis=1, dtype=np.float64)
         victims = Counter[tuple[int, tuple[float, ...]]]()
         for v in self._problem.victims:
             kind, usage = self.kinds.of_victim[v.index], (*v.usage.tolist(), 1)
@@ -139,16 +127,16 @@ class Departures:
                 continue
             given = np.array([usage[r] for r in scarce.rows], dtype=np.int64)
             if kind < 0:
-                room += v.size * given
+                capacity += v.size * given
             else:
                 victims[kind, tuple((given / scarce.units[:, 0]).tolist())] += v.size
-        master.pool(demand.need, room / scarce.units[:, 0], victims)
+        master.pool(demand.need, capacity / scarce.units[:, 0], victims)
         zeros = np.zeros(len(demand.size))
         master.box(zeros, zeros + HIGHEST)
         return master.solve(until.remaining)
 
     def find(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
-        """Find columns at the master's prices, and give it those; return how many were unknown."""
+        """Add the best columns at the master's dual values; return how many were new."""
         before = len(self.known)
         for column in self._learn(
             evaluate(self.choices, self.kinds, self.demand, held, _integer_duals(master, found, name))
@@ -157,11 +145,11 @@ class Departures:
         return len(self.known) - before
 
     def _add_groups(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
-        """Return the bound at the master's prices, and give it the columns of groups that are best then."""
-        prices = _integer_duals(master, found, name)
-        best = evaluate(self.choices, self.kinds, self.demand, held, prices)
+        """Add each group's best column at the master's dual values; return the Lagrangian bound."""
+        duals = _integer_duals(master, found, name)
+        best = evaluate(self.choices, self.kinds, self.demand, held, duals)
         if self._best is None or best.value > self._best[1].value:
-            self._best = prices, best
+            self._best = duals, best
         self._learn(best)
         for column in self._groups.columns(best):
             self._of_groups.append(column)
@@ -169,41 +157,35 @@ class Departures:
         return best.value
 
     def forget(self, excess: float) -> None:
-        """Keep only known columns that are near the best one of their type, at the best prices of a bound.
-
-        Parameters
-        ----------
-        excess : float
-            How much dearer they may be, in victims.
-        """
+        """Drop columns that cost over `excess` victims more than their type's best, at the best duals."""
         if self._best is None:
             return
-        prices, best = self._best
-        cost = self.kinds.costs(prices.tiers, prices.budgets)
+        duals, best = self._best
+        cost = self.kinds.costs(duals.tiers, duals.budgets)
 
-        def dearness(choice: int, pods: Sequence[int]) -> int:
+        def column_cost(choice: int, pods: Sequence[int]) -> int:
             leaving = self.choices.leaving(choice, len(cost))
-            return int(leaving @ cost) - int(np.array(pods, dtype=np.int64) @ prices.pods)
+            return int(leaving @ cost) - int(np.array(pods, dtype=np.int64) @ duals.pods)
 
-        least = list(map(dearness, best.choice.tolist(), best.pods.tolist()))
+        least = list(map(column_cost, best.choice.tolist(), best.pods.tolist()))
         most = int(excess * SCALE)
-        self.known = {q: None for q in self.known if dearness(q.choice, q.pods) <= least[q.kind] + most}
+        self.known = {q: None for q in self.known if column_cost(q.choice, q.pods) <= least[q.kind] + most}
 
     def _learn(self, best: Best) -> list[Column]:
-        """Keep the best columns; return those that were unknown."""
+        """Store the best columns and return the new ones."""
         found = map(Column, range(len(best.choice)), best.choice.tolist(), map(tuple, best.pods.tolist()))
         new = [column for column in found if column not in self.known]
         self.known.update(dict.fromkeys(new))
         return new
 
     def give(self, master: Master, column: Column) -> None:
-        """Give the master a column."""
+        """Add a column to the master."""
         leaving = self.choices.leaving(column.choice, len(self.kinds.kinds))
         master.add(column.kind, np.array(column.pods, dtype=np.int64), leaving)
 
     @property
     def weight(self) -> Floats:
-        """Size of a pod of each row of the demand, of which the mean over all that are to be placed is 1."""
+        """Pod size per demand row, scaled to a mean of 1 over all pods."""
         need = self.demand.need[0].astype(float)
         mean: Floats = need * self.demand.size.sum() / max(float(need @ self.demand.size), 1.0)
         return mean
@@ -212,7 +194,7 @@ class Departures:
 def departures_of(
     problem: Problem, held: Mapping[str, int], params: DepartureParams = DEFAULT
 ) -> Departures | None:
-    """Return who may leave each node; None where that says no more than sums do, or is too much to list."""
+    """Set up column generation; None if it is too large or no tighter than the aggregate relaxation."""
     if problem.mobility is not None or problem.optional or not problem.fits_in_64_bits:
         return None
     if not problem.victims or not problem.classes:
@@ -231,14 +213,14 @@ def departures_of(
     return None if choices is None else Departures(problem, kinds, scarce, demand, choices, params)
 
 
-def _integer_duals(master: Master, found: MasterSolution, name: str) -> Prices:
+def _integer_duals(master: Master, found: MasterSolution, name: str) -> DualValues:
     """Scale the dual values to integers; the tier being minimised has weight 1."""
-    tiers = {tier: int(_whole(-found.duals[row])) for tier, row in master.tier_rows.items()}
-    budgets = _whole(-found.duals[master.budget_rows])
-    return Prices(_whole(master.pod_duals(found)), budgets, {name: SCALE, **tiers})
+    tiers = {tier: int(_scaled(-found.duals[row])) for tier, row in master.tier_rows.items()}
+    budgets = _scaled(-found.duals[master.budget_rows])
+    return DualValues(_scaled(master.pod_duals(found)), budgets, {name: SCALE, **tiers})
 
 
-def _whole(prices: Floats) -> Ints:
-    """Return prices in multiples of 1 / `SCALE`, rounded down and held to what sums can bear."""
-    found: Ints = np.floor(np.clip(prices, 0.0, HIGHEST) * SCALE).astype(np.int64)
+def _scaled(duals: Floats) -> Ints:
+    """Clip dual values against overflow and round them down to multiples of 1 / `SCALE`."""
+    found: Ints = np.floor(np.clip(duals, 0.0, HIGHEST) * SCALE).astype(np.int64)
     return found

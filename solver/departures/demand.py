@@ -1,7 +1,7 @@
-"""What is to be placed, in rows of pods that the resources that count cannot tell apart.
+"""The pods to schedule, grouped into demand rows.
 
-Pods of several classes are one row where they ask for the same of these resources and may stand on the same
-nodes. Where all pods of all levels are placed, their levels do not matter either.
+Classes share a row if they have equal requests for the scarce resources and the same feasible nodes. Priority
+levels whose pods are all scheduled are merged.
 """
 
 from __future__ import annotations
@@ -25,18 +25,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Scarce:
-    """The resources that count.
+    """The scarce resources.
 
-    Attributes
-    ----------
-    rows : sequence of int
-        Their indices, the scarcest first; the pod slots come after all resources of the cluster.
-    units : int array (R, 1)
-        What one unit of each is.
-    need : int array (R, C)
-        Units that a pod of each class asks for, rounded down.
-    free : int array (R, N)
-        What is free now.
+    - `rows`: their indices, scarcest first; pod slots are numbered after all resources.
+    - `units` (R, 1): the size of one unit.
+    - `need` (R, C): each class's request in units, rounded down.
+    - `free` (R, N): the current free capacity.
     """
 
     rows: Sequence[int]
@@ -46,13 +40,13 @@ class Scarce:
 
 
 def scarce_resources(problem: Problem, params: DepartureParams) -> Scarce | None:
-    """Find what pods ask for nearly all of that is free; None where they ask for nothing."""
+    """Find the resources whose requests approach the free capacity; None if nothing is requested."""
     asked = _asked(problem)
     free = np.vstack((problem.free_now, problem.slots_now)).astype(np.int64)
     sizes = np.array([cls.size for cls in problem.classes], dtype=np.int64)
-    # Only the order counts, and what all nodes have may be beyond 64 bits.
-    room = np.maximum(free, 0).sum(axis=1, dtype=np.float64)
-    ratio = (asked @ sizes) / np.maximum(room, 1.0)
+    # Only the order matters, and total capacity may exceed 64 bits.
+    capacity = np.maximum(free, 0).sum(axis=1, dtype=np.float64)
+    ratio = (asked @ sizes) / np.maximum(capacity, 1.0)
     order = np.argsort(-ratio, kind="stable").tolist()
     rows = [r for r in order if ratio[r] > 0 and (r == order[0] or ratio[r] >= params.scarce)]
     if not rows:
@@ -69,7 +63,7 @@ def scarce_resources(problem: Problem, params: DepartureParams) -> Scarce | None
 
 
 def _asked(problem: Problem) -> Ints:
-    """Return what a pod of each class is held to, (R + 1, C); not what devices serve on some node."""
+    """Return each class's requests, (R + 1, C), omitting resources that devices serve on any node."""
     asked = np.zeros((len(problem.cluster.resources) + 1, len(problem.classes)), dtype=np.int64)
     for cls in problem.asking(names.NODE_RESOURCES_FIT, problem.classes):
         asked[-1, cls.index] = 1
@@ -81,50 +75,36 @@ def _asked(problem: Problem) -> Ints:
 
 @dataclass(frozen=True)
 class Demand:
-    """The rows of what is to be placed.
+    """The D demand rows.
 
-    Attributes
-    ----------
-    classes : sequence of (sequence of int)
-        By row, the classes of its pods.
-    need : int array (R, D)
-        By row, the units that one pod asks for.
-    limit : int array (D, N)
-        By row, the most of its pods on each node.
-    low, size : int arrays (D,)
-        By row, how many pods are placed at least, and at most.
-    level : int array (D,)
-        By row, the level that it is part of.
-    least : int array (L,)
-        By level, how many pods are placed at least.
+    - `classes`, `size`, `level` (D,): each row's pod classes, pod count and priority level.
+    - `need` (R, D): one pod's request in units.
+    - `limit` (D, N): the pod limit on each node.
+    - `least` (L,): the minimum number of scheduled pods per level.
     """
 
     classes: Sequence[Sequence[int]]
     need: Ints
     limit: Ints
-    low: Ints
     size: Ints
     level: Ints
     least: Ints
 
     def cheapest(self, prices: Ints) -> int:
-        """Return the least that the pods placed are worth at prices by row, of 0 or more."""
-        total = int((self.low * prices).sum())
+        """Return the minimum total value of the scheduled pods at non-negative dual values per row."""
+        total = 0
         for level, least in enumerate(self.least.tolist()):
             mine = np.flatnonzero(self.level == level)
             order = mine[np.argsort(prices[mine], kind="stable")]
-            more = (self.size - self.low)[order]
-            before = np.cumsum(more) - more + self.low[mine].sum()
-            often = np.clip(least - before, 0, more)
-            total += int((often * prices[order]).sum())
+            more = self.size[order]
+            before = np.cumsum(more) - more
+            count = np.clip(least - before, 0, more)
+            total += int((count * prices[order]).sum())
         return total
 
 
 def demand_of(problem: Problem, scarce: Scarce, held: Mapping[str, int]) -> Demand:
-    """Return what every plan places that is no worse than values held of tiers of placed pods.
-
-    Levels of which no tier is held are left out; of the others those that place all they can are one level.
-    """
+    """Return the demand that the fixed `scheduled` tiers imply; levels without one are omitted."""
     size = [min(cls.size, int(cls.limit.sum())) for cls in problem.classes]
     place = {priority: level for level, priority in enumerate(problem.levels)}
     level = [place[cls.priority] for cls in problem.classes]
@@ -145,7 +125,6 @@ def demand_of(problem: Problem, scarce: Scarce, held: Mapping[str, int]) -> Dema
         mine,
         scarce.need[:, [classes[0] for classes in mine]],
         np.array([limit[classes].sum(axis=0) for classes in mine]).reshape(len(mine), limit.shape[1]),
-        np.zeros(len(mine), dtype=np.int64),
         np.array([sum(size[c] for c in classes) for classes in mine], dtype=np.int64),
         np.array([merged[level[classes[0]]] for classes in mine], dtype=np.int64),
         np.array(joint, dtype=np.int64),

@@ -1,7 +1,7 @@
-"""A column for each node: the master's, with more and more of them held in whole numbers.
+"""A diving heuristic that picks one column per node.
 
-What the master takes wholly is held, and a tenth of the other nodes with what it takes most of; then columns
-are found at the new prices, and so on. It ends where the value rises: the other nodes are rounded.
+Each step fixes the integral columns, and the most used ones on a tenth of the other nodes, then prices again.
+Once the objective rises, the remaining nodes are rounded.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 def dive(
     departures: Departures, name: str, held: Mapping[str, int], until: Deadline
 ) -> dict[int, Column] | None:
-    """Return a column for each node, as far as time allows; None where the master fails at once."""
+    """Return a column for each node, as far as time allows; None if the master fails at once."""
     params, free = departures.params, departures.choices.times.copy()
     master = Master(departures.kinds, departures.demand, free, name, held)
     for column in departures.known:
         departures.give(master, column)
-    dearest = params.penalty * departures.weight
-    master.box(np.zeros_like(dearest), dearest)
+    penalties = params.penalty * departures.weight
+    master.box(np.zeros_like(penalties), penalties)
     taken: dict[int, int] = {}
     multiplicity: Floats | None = None
     first = np.inf
@@ -51,7 +51,7 @@ def dive(
                 free[kind] -= 1
                 held_now += 1
                 master.require(q, taken[q])
-        if not held_now:  # what the master takes of the free nodes is within its tolerances
+        if not held_now:  # the remaining multiplicities are within the tolerance
             break
     return None if multiplicity is None else _rounded(departures, taken, multiplicity)
 
@@ -59,7 +59,7 @@ def dive(
 def _priced(
     departures: Departures, name: str, held: Mapping[str, int], master: Master, until: Deadline
 ) -> MasterSolution | None:
-    """Solve the master, with columns that are found at its prices; None out of time."""
+    """Generate columns and solve the master; None on timeout."""
     found = generate_columns(
         master, lambda at: departures.find(at, name, held, master) > 0, until, departures.params.dive_rounds
     )
@@ -67,7 +67,7 @@ def _priced(
 
 
 def _rounded(departures: Departures, taken: Mapping[int, int], multiplicity: Floats) -> dict[int, Column]:
-    """Give each node the columns held of its type, and to the others what the master takes most of."""
+    """Assign the fixed columns to nodes, and each type's most used column to the rest."""
     columns = list(departures.known)[: len(multiplicity)]
     of_kind: dict[int, list[int]] = {}
     for q, column in enumerate(columns):

@@ -1,7 +1,7 @@
-"""Types of nodes in groups: a column of a group is one choice on each of its types, all at once.
+"""Groups of node types. A group's column combines one victim set for each of its types.
 
-A master that has a row for each of a thousand types takes long to solve, and one that has a single row needs
-very many rounds. With a hundred rows both are few. Any prices give a bound, so nothing is lost.
+A master with a thousand type rows is slow, and one with a single row needs many iterations; a hundred rows
+avoid both. Any dual values give a valid bound.
 
 Source: Trukhanov, Ntaimo and Schaefer, Adaptive multicut aggregation for two-stage stochastic linear programs
 with recourse (the same for cuts).
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class GroupColumn(NamedTuple):
-    """A group, the pods that come to its nodes by row of the demand, and who leaves them by kind."""
+    """A group, its newly scheduled pods by demand row, and its victims by kind."""
 
     group: int
     pods: Ints
@@ -30,15 +30,7 @@ class GroupColumn(NamedTuple):
 
 
 class Groups:
-    """The groups: types of one signature are next to each other.
-
-    Parameters
-    ----------
-    kinds : int
-        Kinds of victims.
-    most : int
-        Groups at most.
-    """
+    """Up to `most` groups that keep types of one signature adjacent; `kinds` counts victim kinds."""
 
     def __init__(self, choices: Choices, kinds: int, most: int) -> None:
         self._choices, self._kinds = choices, kinds
@@ -49,14 +41,14 @@ class Groups:
         self._of_type[order] = np.arange(types) * self.number // types
 
     def columns(self, best: Best) -> Iterator[GroupColumn]:
-        """Yield what the best choices of all types come to, group by group."""
+        """Yield each group's sum of the best columns of its types."""
         choices = self._choices
         start, end = choices.start[best.choice], choices.start[best.choice + 1]
         lengths = end - start
         entries = np.repeat(start - np.cumsum(lengths) + lengths, lengths) + np.arange(lengths.sum())
         leaving = np.zeros((self.number, self._kinds), dtype=np.int64)
-        often = choices.number[entries] * np.repeat(choices.times, lengths)
-        np.add.at(leaving, (np.repeat(self._of_type, lengths), choices.kind[entries]), often)
+        count = choices.number[entries] * np.repeat(choices.times, lengths)
+        np.add.at(leaving, (np.repeat(self._of_type, lengths), choices.kind[entries]), count)
         pods = np.zeros((self.number, best.pods.shape[1]), dtype=np.int64)
         np.add.at(pods, self._of_type, best.pods * choices.times[:, None])
         yield from map(GroupColumn, range(self.number), pods, leaving)

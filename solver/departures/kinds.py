@@ -1,12 +1,12 @@
-"""What victims cost: those that charge the same budgets and count in the same tiers are one kind.
+"""Victim costs. Victims that charge the same PodDisruptionBudgets and tiers are of one kind.
 
-With N_k victims of a kind that leave within their budgets and W_k that violate one:
+With N_k victims of kind k evicted within their budgets and W_k in violation of one:
 
     Σ over the kinds k that charge budget b of N_k <= disruptionsAllowed(b)
     tier: Σ_k (within_tk·N_k + breaking_tk·W_k)
 
-A victim may violate only where it charges a budget that all its victims could exceed, and, if it is guarded,
-where pods wait that reach its guard (`encoders.eviction`).
+A violation needs a budget that its victims could exceed and, for a guarded victim, a pending pod whose
+priority reaches the guard (`encoders.eviction`).
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Kind(NamedTuple):
-    """The budgets that a victim charges, of those that can be exceeded, its priority and its guard."""
+    """A victim's binding budgets, priority and guard."""
 
     budgets: tuple[int, ...]
     priority: int
@@ -34,22 +34,12 @@ class Kind(NamedTuple):
 
 
 class Kinds:
-    """The kinds of victims of a problem that cost something.
+    """The K kinds of victims that have a cost.
 
-    Attributes
-    ----------
-    kinds : list of Kind
-    of_victim : list of int
-        By victim class its kind; -1 for those that terminate already.
-    budgets : list of int
-        Indices of the budgets that count.
-    allowed : int array (B,)
-        How many disruptions each of them allows.
-    charged : bool array (B, K)
-    may_break : bool array (K,)
-        Whether one of a kind may violate a budget.
-    within, breaking : dict
-        Tier -> int array (K,), what one counts that leaves within its budgets, or violates one.
+    - `of_victim`: each victim class's kind; -1 if it is already terminating.
+    - `budgets`, `allowed` (B,): the binding budgets' indices and allowed disruptions.
+    - `charged` (B, K), `may_break` (K,): whether a kind charges each budget, and may violate one.
+    - `within`, `breaking`: per tier, the cost (K,) of a compliant and of a violating eviction.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -83,7 +73,7 @@ class Kinds:
         return {*self.within, *self.breaking}
 
     def costs(self, weights: Mapping[str, int], budgets: Ints) -> Ints:
-        """Return what a victim of each kind costs at least, given what tiers and budgets cost, (K,)."""
+        """Return each kind's minimum cost, (K,), given the dual values of tiers and budgets."""
         within = budgets @ self.charged.astype(np.int64)
         breaking = np.zeros(len(self.kinds), dtype=np.int64)
         for name, weight in weights.items():

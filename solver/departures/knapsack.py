@@ -1,7 +1,6 @@
-"""Pods that fit into a room and are worth most at given prices, for all rooms up to the largest one at once.
+"""An exact integer bounded knapsack, solved for all capacities at once.
 
-The worth of each room is exact: amounts and prices are whole numbers. Of a class up to `most` pods may be
-taken, in packages of 1, 2, 4, …: every number up to `most` is a sum of some of them.
+Each class is split into packages of 1, 2, 4, … pods, whose subsets give every count up to its limit.
 
 Source: Martello and Toth, Knapsack Problems, chapter 3 (binary expansion of bounded items).
 """
@@ -19,19 +18,10 @@ if TYPE_CHECKING:
 
 
 class Knapsack:
-    """The best pods for every room.
+    """The most valuable pods for every capacity up to `units`.
 
-    Parameters
-    ----------
-    need, most, prices : sequences of int
-        By class: units that a pod takes, how many may be taken, and what one is worth.
-    units : int
-        The largest room.
-
-    Attributes
-    ----------
-    worth : int array (units + 1,)
-        By room, what the best pods that fit are worth together; it never falls.
+    `need`, `most` and `prices` give each class's size, limit and value. `worth` (units + 1,) is the optimal
+    value by capacity, which never decreases.
     """
 
     def __init__(self, need: Sequence[int], most: Sequence[int], prices: Sequence[int], units: int) -> None:
@@ -47,33 +37,33 @@ class Knapsack:
                 self._free.append((c, number))
                 self.worth += number * price
                 continue
-            for often in _packages(min(number, units // each)):
-                weight = often * each
-                more = self.worth[:-weight] + often * price
+            for count in _packages(min(number, units // each)):
+                weight = count * each
+                more = self.worth[:-weight] + count * price
                 better = np.zeros(units + 1, dtype=bool)
                 np.greater(more, self.worth[weight:], out=better[weight:])
                 self.worth[weight:] = np.maximum(self.worth[weight:], more)
                 taken.append(better)
-                self._packages.append((c, often, weight))
+                self._packages.append((c, count, weight))
         self._taken = np.array(taken).reshape(len(taken), units + 1)
 
     def pods(self, rooms: Ints) -> Ints:
-        """Return how many pods of each class are the best ones for some rooms, (rooms, classes)."""
+        """Return the optimal pod counts for some capacities, (capacities, classes)."""
         found = np.zeros((len(rooms), self._classes), dtype=np.int64)
         for c, number in self._free:
             found[:, c] = number
         left = rooms.copy()
-        for (c, often, weight), taken in zip(reversed(self._packages), self._taken[::-1], strict=True):
+        for (c, count, weight), taken in zip(reversed(self._packages), self._taken[::-1], strict=True):
             here = taken[left]
-            found[here, c] += often
+            found[here, c] += count
             left[here] -= weight
         return found
 
 
 def _packages(number: int) -> Iterator[int]:
-    """Yield 1, 2, 4, … and a rest, which add up to a number."""
-    often = 1
+    """Split a number into 1, 2, 4, … and a remainder."""
+    count = 1
     while number > 0:
-        yield min(often, number)
-        number -= often
-        often *= 2
+        yield min(count, number)
+        number -= count
+        count *= 2

@@ -1,13 +1,14 @@
-"""The bound that any prices give, in whole numbers, and the choice on each type of nodes that attains it.
+"""The Lagrangian bound in integers, and the victim set of each node type that attains it.
 
-With prices p_d >= 0 of the pods that are to be placed, β_b >= 0 of disruptions and ω_t >= 0 of the tiers
-above, and z_d pods placed of each row d of the demand:
+With dual values p_d >= 0 for pods, β_b >= 0 for disruptions and ω_t >= 0 for higher tiers, and z_d scheduled
+pods of demand row d:
 
     L = min over z of Σ_d p_d·z_d − Σ_b β_b·allowed_b − Σ_t ω_t·held_t
-        + Σ_n min over who leaves n of [Σ_v cost_v − worth of the best pods for the room that there is then]
+        + Σ_n min over victim sets of n of [Σ_v cost_v − value of the best pods for the resulting capacity]
 
-where cost_v is the least of what tiers and budgets ask for v, within its budgets or violating one. The best
-pods for a room are a knapsack in each resource that counts; the least of their worths holds.
+Here cost_v is the cheaper of a compliant and a violating eviction of v. The pods' value is the minimum over
+one knapsack per scarce resource.
+
 Derivation: docs/proof.md, "Victim sets".
 """
 
@@ -27,12 +28,12 @@ if TYPE_CHECKING:
     from .demand import Demand
     from .kinds import Kinds
 
-# Prices are multiples of 1 / SCALE of one victim.
+# Dual values are multiples of 1 / SCALE of one victim.
 SCALE = 2**20
 
 
-class Prices(NamedTuple):
-    """Multiples of 1 / `SCALE`, none below 0: of pods by row of the demand, of budgets, of tiers by name."""
+class DualValues(NamedTuple):
+    """Non-negative dual values of demand rows, budgets and tiers, in multiples of 1 / `SCALE`."""
 
     pods: Ints
     budgets: Ints
@@ -40,15 +41,17 @@ class Prices(NamedTuple):
 
 
 class Best(NamedTuple):
-    """What prices come to: the bound times `SCALE`; by type the best choice, and its pods."""
+    """The bound times `SCALE`, and each node type's best victim set and pods."""
 
     value: int
     choice: Ints
     pods: Ints
 
 
-def evaluate(choices: Choices, kinds: Kinds, demand: Demand, held: Mapping[str, int], prices: Prices) -> Best:
-    """Return the bound at some prices; tiers held are no worse than their values."""
+def evaluate(
+    choices: Choices, kinds: Kinds, demand: Demand, held: Mapping[str, int], prices: DualValues
+) -> Best:
+    """Evaluate the Lagrangian at some dual values, given the fixed tiers."""
     cost = kinds.costs(prices.tiers, prices.budgets)
     entries = np.concatenate(([0], np.cumsum(cost[choices.kind] * choices.number)))
     asked = entries[choices.start[1:]] - entries[choices.start[:-1]]
@@ -62,11 +65,14 @@ def evaluate(choices: Choices, kinds: Kinds, demand: Demand, held: Mapping[str, 
         ]
         for most in choices.most
     ]
-    worth = np.array(
-        [np.stack([mine[r].worth for mine in sacks])[sign, room] for r, room in enumerate(choices.room)]
+    values = np.array(
+        [
+            np.stack([mine[r].worth for mine in sacks])[sign, capacity]
+            for r, capacity in enumerate(choices.room)
+        ]
     )
-    tight = worth.argmin(axis=0)
-    adds = asked - worth.min(axis=0)
+    tight = values.argmin(axis=0)
+    adds = asked - values.min(axis=0)
     least = np.minimum.reduceat(adds, choices.first[:-1])
     attained = np.flatnonzero(adds == np.repeat(least, lengths))
     _, place = np.unique(np.repeat(np.arange(len(lengths)), lengths)[attained], return_index=True)

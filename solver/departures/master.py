@@ -2,16 +2,16 @@
 
     minimise Σ_k (within_k·N_k + breaking_k·W_k) + Σ_d ((π̂_d + δ_d)·u_d − (π̂_d − δ_d)·v_d)
     Σ_q pods_qd·λ_q + u_d − v_d >= z_d                   each row of the demand
-    Σ over the rows of level l of z_d >= least_l         each level, low_d <= z_d <= size_d
+    Σ over the rows of level l of z_d >= least_l         each level, 0 <= z_d <= size_d
     N_k + W_k >= Σ_q leaving_qk·λ_q                      each kind of victims
     Σ over the kinds that charge b of N_k <= allowed_b   each budget
     Σ_k (within_tk·N_k + breaking_tk·W_k) <= held_t      each tier above
     Σ_{q of type} λ_q = nodes of the type                each type of nodes
 
-Only its duals count for the bound (`solver.departures.lagrangian`). The columns u, and v which stand for pods
+Only its duals count for the bound (`solver.departures.lagrangian`). The columns u, and v which represent pods
 placed beyond the demand, hold the dual of each row in a box (`solver.colgen.master`).
 
-The first prices are those of a program without types of nodes, in which all room is one.
+The initial dual values come from a program that pools the capacity of all nodes.
 
 Source: Dantzig and Wolfe, Decomposition principle for linear programs.
 """
@@ -34,25 +34,15 @@ if TYPE_CHECKING:
 
 
 class Master(RestrictedMaster):
-    """The linear program; columns are added as they are found.
-
-    Parameters
-    ----------
-    times : int array (T,)
-        Nodes of each type.
-    name : str
-        The tier that is minimised.
-    held : mapping
-        Tiers that are no worse than these values.
-    """
+    """Minimises the tier `name` given the fixed tiers `held`; `times` (T,) counts each type's nodes."""
 
     def __init__(self, kinds: Kinds, demand: Demand, times: Ints, name: str, held: Mapping[str, int]) -> None:
         super().__init__()
         self._demand = self.add_rows(lower=np.zeros(len(demand.size)))
         levels = self.add_rows(lower=demand.least)
         self.stabilize(self._demand)
-        for row, low, size, level in zip(self._demand, demand.low, demand.size, demand.level, strict=True):
-            self.add_variable(0, (row, -1), (levels[level], 1), lower=low, upper=size)
+        for row, size, level in zip(self._demand, demand.size, demand.level, strict=True):
+            self.add_variable(0, (row, -1), (levels[level], 1), upper=size)
         self._kinds = self.add_rows(lower=np.zeros(len(kinds.kinds)))
         self.budget_rows = self.add_rows(upper=kinds.allowed)
         self.tier_rows = {t: self.add_rows(upper=most)[0] for t, most in held.items() if t in kinds.tiers}

@@ -29,7 +29,7 @@ class Departing:
     _known: tuple[tuple[tuple[str, int], ...], Departures | None] | None = field(default=None, init=False)
 
     def bound(self, name: str, held: Sequence[tuple[str, int]], attained: int, until: Deadline) -> int | None:
-        """Bound a tier given those held, up to the value attained; None where nothing is said of it."""
+        """Bound a tier given the fixed ones, up to the value attained; None if no bound is available."""
         key = (name, *held)
         if key in self._bounds or until.expired or not name.startswith(("evicted", "violations")):
             return self._bounds.get(key)
@@ -62,7 +62,7 @@ class Departing:
         return places, leaving
 
     def _departures(self, held: Sequence[tuple[str, int]]) -> Departures | None:
-        """Return who may leave each node; that depends on the tiers of placed pods among those held."""
+        """Return the column generator for the fixed `scheduled` tiers."""
         placed = tuple((name, value) for name, value in held if name.startswith("scheduled"))
         if self._known is None or self._known[0] != placed:
             self._known = placed, departures_of(self.problem, dict(held), self.params)

@@ -1,16 +1,10 @@
-"""What an engine is: a place where independent pieces of work run.
-
-An engine is handed a function, what all pieces share, and the pieces; it gives back each piece's result as
-it comes. It knows nothing of rounds. The same function runs in every engine, so the results are the same
-where the function is repeatable.
+"""The interface of engines, which run independent tasks ("pieces") and know nothing of rounds.
 
     work(shared, piece, report) -> result
 
-What `work` raises ends the run; a piece whose process ends without a word has a `Lost` for its result, and
-the others go on.
-
-`report(news)` may be called any number of times; engines that can hand it on to `watch(number, news)` while
-the piece is still in work.
+Deterministic work gives the same results in every engine. An exception in `work` ends the run. If a process
+dies, its result is `Lost` and the others continue. Engines that support progress forward each `report(news)`
+call to `watch(number, news)`.
 """
 
 from __future__ import annotations
@@ -28,19 +22,13 @@ PartListener = Callable[[int, Any], None]
 
 @dataclass(frozen=True)
 class Lost:
-    """What became of a piece whose process was killed or crashed."""
+    """The result of a task whose process was killed or crashed."""
 
     error: InternalError
 
 
 class Engine(Protocol):
-    """See the module's docstring.
-
-    Attributes
-    ----------
-    slots : int
-        How many pieces run at once.
-    """
+    """Runs up to `slots` tasks at once."""
 
     slots: int
 

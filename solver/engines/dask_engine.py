@@ -1,7 +1,4 @@
-"""Pieces of work on a Dask cluster: one on this machine by default, or one that runs already.
-
-Only this module imports Dask, which comes with the extra `dask` and has no types of its own to speak of.
-"""
+"""Run tasks on a local or existing Dask cluster. Only this module imports the optional, untyped Dask."""
 
 from __future__ import annotations
 
@@ -26,13 +23,7 @@ PATIENCE = 10.0
 
 
 def require_dask(address: str | None) -> Any:
-    """Return the module `distributed` after a check that the scheduler at an address, if any, takes work.
-
-    Raises
-    ------
-    KubestowError
-        Where Dask is not installed, the scheduler cannot be reached or has no workers.
-    """
+    """Import `distributed`; raise KubestowError if it is missing or the scheduler cannot take work."""
     try:
         distributed = import_module("distributed")
     except ImportError:
@@ -66,13 +57,7 @@ async def _identity(distributed: Any, address: str) -> Mapping[str, Any]:
 
 @contextmanager
 def open_dask(address: str | None, slots: int) -> Iterator[DaskEngine]:
-    """Connect to a Dask scheduler, or start a cluster of so many processes on this machine.
-
-    Raises
-    ------
-    KubestowError
-        As `require_dask`.
-    """
+    """Connect to a scheduler or start `slots` local processes; raises like `require_dask`."""
     distributed = require_dask(address)
     if address is not None:
         with distributed.Client(address, timeout=PATIENCE, set_as_default=False) as client:
@@ -94,14 +79,7 @@ def open_dask(address: str | None, slots: int) -> Iterator[DaskEngine]:
 
 
 class DaskEngine:
-    """See `Engine`; news of pieces in work are not passed on.
-
-    Parameters
-    ----------
-    client : distributed.Client
-    slots : int
-        How many pieces run at once.
-    """
+    """An `Engine` on a `distributed.Client`. It does not forward progress."""
 
     def __init__(self, client: Any, slots: int) -> None:
         self._client = client
@@ -141,10 +119,7 @@ class DaskEngine:
 
 
 def _result(future: Any) -> Any:
-    """Return what a piece came to; what its work raises is raised here.
-
-    Ctrl-C in a terminal reaches the workers as well: a future that they give up is an interruption.
-    """
+    """Return a task's result or raise its error. Ctrl-C reaches workers too, and cancels their futures."""
     try:
         return future.result()
     except import_module("distributed.client").FutureCancelledError:

@@ -1,7 +1,4 @@
-"""Where independent pieces of work run: here, in processes of this machine, or on a Dask cluster.
-
-What an engine is: `solver.engines.base`.
-"""
+"""Engine selection, and the in-process and multi-process engines."""
 
 from __future__ import annotations
 
@@ -28,13 +25,7 @@ if TYPE_CHECKING:
 
 
 def require_engine(options: SolveOptions) -> None:
-    """Require that the engine is available, even for a round that turns out not to need it.
-
-    Raises
-    ------
-    KubestowError
-        Where it is not.
-    """
+    """Raise KubestowError if the engine is unavailable, even if the round will not need it."""
     if options.engine == "dask":
         from .dask_engine import require_dask
 
@@ -43,10 +34,7 @@ def require_engine(options: SolveOptions) -> None:
 
 @contextmanager
 def engine_for(options: SolveOptions, pieces: int, *, apart: bool = False) -> Iterator[Engine]:
-    """Open the engine that the options name, for so many pieces of work.
-
-    `apart` asks for a process of its own for each piece even where only one runs at a time.
-    """
+    """Open the configured engine; `apart` forces a process per task even with a single slot."""
     if options.engine == "dask":
         from .dask_engine import open_dask
 
@@ -87,7 +75,7 @@ class Processes:
         self._context: Any = multiprocessing.get_context("fork" if sys.platform == "linux" else "spawn")
         self._running: dict[Connection, tuple[int, Any]] = {}
         self._interrupted = False
-        self._told: set[Connection] = set()
+        self._signalled: set[Connection] = set()
 
     def run(
         self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
@@ -105,13 +93,13 @@ class Processes:
                     return
                 ready = set(wait(list(self._running)))
                 for connection in [c for c in self._running if c in ready]:
-                    yield from self._hear(connection, watch)
+                    yield from self._receive(connection, watch)
 
     @contextmanager
     def _passing_on_interrupts(self) -> Iterator[None]:
         """Pass Ctrl-C on to the processes at a safe point, and leave none behind."""
         self._interrupted = False
-        self._told.clear()
+        self._signalled.clear()
         in_charge = threading.current_thread() is threading.main_thread()
         before = signal.signal(signal.SIGINT, self._pass_on) if in_charge else None
         try:
@@ -128,7 +116,7 @@ class Processes:
     def _pass_on(self, number: int, frame: FrameType | None) -> None:
         self._interrupted = True
         for connection, (_, process) in list(self._running.items()):
-            self._told.add(connection)
+            self._signalled.add(connection)
             if process.is_alive():
                 os.kill(process.pid, signal.SIGINT)
 
@@ -139,16 +127,16 @@ class Processes:
             work, shared, piece = run_task, pack(shared), pack_task(work, piece)
         ours, theirs = self._context.Pipe(duplex=False)
         process = self._context.Process(target=_serve, args=(theirs, work, shared, piece), daemon=True)
-        # A process that has no handler of its own yet would take Ctrl-C for its parent.
+        # Until it installs its own handler, a child would run the parent's on Ctrl-C.
         with _interrupts_held_back():
             process.start()
             theirs.close()
             self._running[ours] = number, process
-        # Only this thread holds it back: another one may have heard it before the process was known.
-        if self._interrupted and ours not in self._told and process.is_alive():
+        # Only this thread blocks SIGINT; another may have received it before the process was registered.
+        if self._interrupted and ours not in self._signalled and process.is_alive():
             os.kill(process.pid, signal.SIGINT)
 
-    def _hear(self, connection: Connection, watch: PartListener) -> Iterator[tuple[int, Any]]:
+    def _receive(self, connection: Connection, watch: PartListener) -> Iterator[tuple[int, Any]]:
         number, process = self._running[connection]
         try:
             kind, content = connection.recv()
@@ -170,7 +158,7 @@ class Processes:
 
 @contextmanager
 def _interrupts_held_back() -> Iterator[None]:
-    """Let Ctrl-C wait, here and in processes that start meanwhile; these let it through when they hear."""
+    """Block SIGINT here and in new child processes, which unblock it once they have a handler."""
     if not hasattr(signal, "pthread_sigmask"):
         yield
         return
@@ -181,63 +169,63 @@ def _interrupts_held_back() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
 
 
-class _Speaker:
+class _ParentChannel:
     """A process's connection to its parent; Ctrl-C never cuts a message in two."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._speaking = False
-        self._told = False
+        self._sending = False
+        self._signalled = False
         signal.signal(signal.SIGINT, self._interrupt)
-        # To be ended is no Ctrl-C; the parent, which takes it for one, sees that a piece is lost.
+        # SIGTERM kills the child instead of interrupting it, so the parent sees a lost task.
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
     def listen(self) -> None:
-        """Let the interrupts through that were held back while the process started."""
+        """Unblock the interrupts that were deferred during startup."""
         if hasattr(signal, "pthread_sigmask"):
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
 
     def _interrupt(self, number: int, frame: FrameType | None) -> None:
-        if self._speaking:
-            self._told = True
+        if self._sending:
+            self._signalled = True
         else:
             raise KeyboardInterrupt
 
     def news(self, item: Any) -> None:
-        """Send news; an interruption meanwhile comes afterwards."""
-        self._speaking = True
+        """Send progress, deferring any interrupt until it is sent."""
+        self._sending = True
         self._connection.send(("news", item))
-        self._speaking = False
-        if self._told:
-            self._told = False
+        self._sending = False
+        if self._signalled:
+            self._signalled = False
             raise KeyboardInterrupt
 
     def last(self, kind: str, content: Any = None) -> None:
         """Send the last message; interruptions no longer matter."""
-        self._speaking = True
+        self._sending = True
         self._connection.send((kind, content))
         self._connection.close()
 
 
 def _serve(connection: Connection, work: Work, shared: Any, piece: Any) -> None:
     """Do a piece of work in a process of its own and send the result or the error."""
-    speaker = _Speaker(connection)
+    channel = _ParentChannel(connection)
     multiprocessing.current_process().daemon = False  # local search forks short-lived processes
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:
-        speaker.listen()
-        result = work(shared, piece, speaker.news)
+        channel.listen()
+        result = work(shared, piece, channel.news)
     except KeyboardInterrupt:
-        speaker.last("interrupted")
+        channel.last("interrupted")
     except (KubestowError, InternalError) as error:
-        speaker.last("error", error)
+        channel.last("error", error)
     except Exception as error:
         import traceback
 
         if is_interrupt(error):
-            speaker.last("interrupted")
+            channel.last("interrupted")
         else:
-            speaker.last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
+            channel.last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
     else:
-        speaker.last("result", result)
+        channel.last("result", result)

@@ -1,8 +1,8 @@
 """Operators that choose which nodes a step of large-neighbourhood search frees, weighted by past success.
 
     any        nodes drawn uniformly
-    scarce     nodes with most room of what a class with unplaced pods lacks
-    occupied   nodes where pods of such a class are placed, and nodes with room for it
+    scarce     nodes with the most free capacity for a class with unscheduled pods
+    occupied   nodes where pods of such a class are placed, and nodes with capacity for it
     evicting   nodes with evictions, and others
     domain     nodes of one domain of a topology key that a constraint or a group names
     group      one or two whole domains, for a pod group
@@ -32,15 +32,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class NeighbourhoodOperator:
-    """One way to draw nodes, with its experience.
-
-    Attributes
-    ----------
-    size : float
-        Nodes that it frees.
-    gains, seconds : float
-        Improvements and the time spent on them, with exponential decay.
-    """
+    """A way to draw `size` nodes; `gains` and `seconds` record its results with exponential decay."""
 
     name: str
     draw: Callable[[int], Ints]
@@ -63,13 +55,7 @@ class NeighbourhoodOperator:
 
 @dataclass
 class Neighbourhoods:
-    """Draws nodes, given the unplaced pods and the room of nodes at the current point.
-
-    Attributes
-    ----------
-    sub_limit : float
-        Seconds in which a neighbourhood should be searched through now.
-    """
+    """Draws nodes given the current solution; `sub_limit` is a step's target time in seconds."""
 
     variable_index: VariableIndex
     seed: int
@@ -102,7 +88,7 @@ class Neighbourhoods:
         """Begin at a point; every later change to it in place is passed to `follow`."""
         self._x = x
         self._unplaced = self._sizes.copy()
-        self._room = self.variable_index.problem.free_now.astype(float)
+        self._capacity = self.variable_index.problem.free_now.astype(float)
         decisive = self.variable_index.decisive
         here = decisive[x[decisive] != 0]
         self.follow(here, x[here])
@@ -114,7 +100,7 @@ class Neighbourhoods:
         node, coming = index.node_of(variables), row < len(self._sizes)
         np.subtract.at(self._unplaced, row[coming], change[coming])
         for r, request in enumerate(self._taken.T):
-            np.subtract.at(self._room[r], node, request[row] * change)
+            np.subtract.at(self._capacity[r], node, request[row] * change)
 
     def draw(self) -> tuple[NeighbourhoodOperator, Ints]:
         """Choose an operator and let it choose nodes."""
@@ -152,20 +138,20 @@ class Neighbourhoods:
 
     def _scarce(self, size: int) -> Ints:
         cls = self._lacking()
-        return self._any(size) if cls is None else self._roomy(cls, size)
+        return self._any(size) if cls is None else self._most_free(cls, size)
 
     def _occupied(self, size: int) -> Ints:
         cls = self._lacking()
         if cls is None:
             return self._any(size)
         picked = self._some(self.variable_index.standing(cls, self._x), size // 2)
-        return self._with(picked, self._roomy(cls, size), size)
+        return self._with(picked, self._most_free(cls, size), size)
 
     def _evicting(self, size: int) -> Ints:
         left = np.unique(self.variable_index.victim_node[self._x[self.variable_index.evictions] > 0])
         picked = self._some(left, size // 2)
         cls = self._lacking()
-        return self._with(picked, self._any(size) if cls is None else self._roomy(cls, size), size)
+        return self._with(picked, self._any(size) if cls is None else self._most_free(cls, size), size)
 
     def _domain(self, size: int) -> Ints:
         ids = self._domains[int(self._random.integers(len(self._domains)))]
@@ -184,20 +170,20 @@ class Neighbourhoods:
         return self.variable_index.nodes[np.isin(here, chosen)][: self.params.max_size]
 
     def _lacking(self) -> int | None:
-        """Draw a class in proportion to its unplaced pods; None where all pods are placed."""
+        """Draw a class in proportion to its unplaced pods; None if all pods are placed."""
         total = self._unplaced.sum()
         if total <= 0:
             return None
         return int(self._random.choice(len(self._unplaced), p=self._unplaced / total))
 
-    def _roomy(self, cls: int, size: int) -> Ints:
-        """Nodes with most of the room that a pod of a class needs, with noise."""
+    def _most_free(self, cls: int, size: int) -> Ints:
+        """Draw the nodes whose free capacity comes closest to fitting a pod of a class, with noise."""
         request = self._request[cls]
         asked = np.flatnonzero(request > 0)
         nodes = np.flatnonzero(self.variable_index.problem.classes[cls].mask)
         share = np.ones(len(nodes))
         if len(asked):
-            share = np.minimum(self._room[np.ix_(asked, nodes)] / request[asked, None], 1.0).min(axis=0)
+            share = np.minimum(self._capacity[np.ix_(asked, nodes)] / request[asked, None], 1.0).min(axis=0)
         share += self._random.gumbel(size=len(nodes)) * self._random.choice(self.params.noises)
         return nodes[np.argsort(-share, kind="stable")[:size]]
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class StepResult(NamedTuple):
-    """What a step found: `values` of its variables, if any, and whether they are proven to be best."""
+    """A step's solution, if any, and whether it is proven optimal."""
 
     values: Ints | None
     proven: bool = False
@@ -95,7 +95,7 @@ class LargeNeighbourhoodSearch:
             self._rows = model.rows
             self._decisive = np.zeros(len(self._rows.low), dtype=bool)
             self._decisive[self.variable_index.decisive] = True
-            self._hanging = _columns(self._rows, ~self._decisive)
+            self._auxiliary = _columns(self._rows, ~self._decisive)
             self._home = self._homes(self._rows)
         self._cost = model.sum_of(names)
         self._tiers = np.array([model.cost(name) for name in vector or names if name in model.goals])
@@ -108,13 +108,13 @@ class LargeNeighbourhoodSearch:
         return True
 
     def _homes(self, rows: Rows) -> Ints:
-        """Node of each variable beside counts and evictions that rows tie to one node alone, else -1."""
+        """Return the node of each auxiliary variable that rows link to a single node, else -1."""
         nodes = self.variable_index.node_of(rows.terms.column)
         mine = nodes >= 0
         least, most = extremes(rows.terms.row[mine], nodes[mine], len(rows.floor))
-        row = self._hanging.row
+        row = self._auxiliary.row
         single = least[row] == most[row]
-        least, most = extremes(self._hanging.column[single], least[row[single]], len(rows.low))
+        least, most = extremes(self._auxiliary.column[single], least[row[single]], len(rows.low))
         return np.where(least == most, least, -1)
 
     @property
@@ -157,7 +157,7 @@ class LargeNeighbourhoodSearch:
             pool.shutdown()
 
     def _draw(self, seconds: float) -> _Step | None:
-        """Prepare a step; None where no neighbourhood leaves a choice."""
+        """Prepare a step; None if no neighbourhood leaves a choice."""
         self._steps += 1
         for _ in range(self._params.max_empty_draws if len(self.variable_index.nodes) else 0):
             operator, nodes = self._neighbourhoods.draw()
@@ -199,7 +199,7 @@ class LargeNeighbourhoodSearch:
     def free(self, nodes: Ints) -> Ints:
         """Counts and evictions on nodes, and the variables that depend on them, the nearest first.
 
-        Variables of other nodes stay fixed: violations there depend on evictions there. Where a group is
+        Variables of other nodes stay fixed: violations there depend on evictions there. If a group is
         evicted whole, the evictions of its members elsewhere are free, too.
         """
         tied, elsewhere = self.variable_index.leaving_with(nodes)
@@ -208,8 +208,8 @@ class LargeNeighbourhoodSearch:
         here = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
         here[nodes] = here[elsewhere] = here[-1] = True
         for _ in range(self._params.max_distance):
-            found, _ = entries(self._hanging.start, self._submodels.rows_at(ring))
-            ring = np.setdiff1d(self._hanging.column[found], free)
+            found, _ = entries(self._auxiliary.start, self._submodels.rows_at(ring))
+            ring = np.setdiff1d(self._auxiliary.column[found], free)
             ring = ring[here[self._home[ring]]]
             if len(ring) == 0 or len(free) + len(ring) > self._params.max_free:
                 break
@@ -244,7 +244,7 @@ class LargeNeighbourhoodSearch:
 
 
 def _columns(rows: Rows, kept: np.ndarray) -> Sparse:
-    """Of each row the kept variables, terms and conditions alike."""
+    """Return the kept variables of each row, from both terms and conditions."""
     row = np.concatenate((rows.terms.row, rows.literals.row))
     column = np.concatenate((rows.terms.column, rows.literals.column))
     mine = kept[column]

@@ -1,4 +1,4 @@
-"""Part of a solution by classes: what an order is sought for, and what a lazy cut excludes."""
+"""A subset of a solution's classes: the unit of order search and of lazy cuts."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Hand out devices: from the counts of a solution to the devices of each claim.
+"""Turn a solution's device counts into an allocation for each claim.
 
-Devices of a kind are interchangeable, and pods of a class with equal private claims too, so any way to hand
-the counted devices out gives each pod what it asked for (`encoders.dra.problem.may_merge`).
+Devices of a kind are interchangeable, as are pods of a class with equal private claims, so any distribution
+of the counted devices satisfies every pod (`encoders.dra.problem.may_merge`).
 """
 
 from __future__ import annotations
@@ -51,15 +51,7 @@ class DeviceSolution:
 def read_devices(
     variables: DeviceVariables, value: Callable[[Terms], int], counts: Mapping[tuple[int, int], int]
 ) -> DeviceSolution:
-    """Read the values of a solution.
-
-    Parameters
-    ----------
-    value : callable
-        Gives the value of an expression.
-    counts : mapping
-        The solution's newcomers by (class, node): where there are none, no device is taken.
-    """
+    """Read device choices with the evaluator `value`, skipping (class, node) pairs without pods."""
 
     def read(choice: Choice) -> ChoiceSolution:
         pods = {key: value(terms) for key, terms in choice.alternatives.items()}
@@ -91,26 +83,18 @@ def hand_out(
     placed: Mapping[int, int],
     victims: frozenset[int],
 ) -> tuple[dict[str, Allocation], tuple[int, ...]]:
-    """Name the devices of every claim that a solution allocates, and the claims to deallocate first.
-
-    Returns
-    -------
-    allocations : dict
-        Claim -> its devices.
-    deallocated : tuple of int
-        Places in `claim_keys` of released claims that leaving pods do not give back by themselves.
-    """
+    """Return each claim's allocation, and the claims to deallocate explicitly (indices in `claim_keys`)."""
     names = problem.cluster.node_names
     class_of = {i: c.index for c in problem.classes for i in c.pods}
     on: dict[tuple[int, int], list[int]] = {}
     for pod, node in placed.items():
         on.setdefault((class_of[pod], node), []).append(pod)
-    hands = _Hands(devices)
-    private = {key: hands.take(choices) for key, choices in solution.private.items() if key in on}
-    common = {key: hands.take([choice]) for key, choice in solution.common.items()}
+    pool = _DevicePool(devices)
+    private = {key: pool.take(choices) for key, choices in solution.private.items() if key in on}
+    common = {key: pool.take([choice]) for key, choice in solution.common.items()}
     # devices for `adminAccess` are taken from no other claim, and are chosen last
     for stocks in (*private.values(), *common.values()):
-        hands.take_for_admin(stocks)
+        pool.take_for_admin(stocks)
     allocations: dict[str, Allocation] = {}
     for (cls, node), stocks in private.items():
         served = [stock.serve() for stock in stocks]
@@ -195,7 +179,7 @@ class _Stock:
         return found
 
 
-class _Hands:
+class _DevicePool:
     """Free devices of each kind, taken one by one."""
 
     def __init__(self, devices: DeviceProblem) -> None:
@@ -234,5 +218,5 @@ class _Hands:
                     stock.add(taken, min(apart, key=lambda d: (d.number in self._given, d.number)))
 
     def _of(self, taken: Taken, node: int) -> list[Device]:
-        """Return a kind's devices that the want may have on the node."""
+        """Return a kind's devices on the node that match the request."""
         return [d for d in self._devices.matching(taken.want, node) if self._devices.kind(d) is taken.kind]

@@ -1,4 +1,4 @@
-"""Write the model of one tier, with the tiers above held, as a CP-SAT proto or as free-format MPS."""
+"""Write the model of one tier, with the higher tiers fixed, as a CP-SAT proto or as free-format MPS."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ COMPLETING = 0.1
 
 
 class Completion(Enum):
-    """What came of completing a plan to values of all variables."""
+    """The result of extending a plan to all variables."""
 
     COMPLETE = auto()
     REFUSED = auto()
@@ -54,7 +54,7 @@ class Completion(Enum):
 
 @dataclass(frozen=True)
 class SearchResult:
-    """What one search gave.
+    """The result of one search.
 
     `bound` is a proven bound of the first goal searched for; `optimal` says that all goals searched for are
     proven at the values of `solution`; `infeasible` that no solution is left at all.
@@ -71,14 +71,8 @@ class SearchResult:
 class RoundModel:
     """The model of one round and the constraints added to it since.
 
-    Attributes
-    ----------
-    watch : ProgressListener
-        Hears of the model being built, and of its constraints being read.
-    values : ints or None
-        Values of all variables in the plan that was last completed.
-    reading_seconds : float
-        How long it took to read the model as rows: steps that nothing can end take a multiple of that.
+    `values` assigns all variables for the last completed plan. `reading_seconds` is the time taken to convert
+    the model to rows; uninterruptible steps take a multiple of it.
     """
 
     problem: Problem
@@ -127,7 +121,7 @@ class RoundModel:
         return found
 
     def fix(self, name: str, value: int) -> None:
-        """Hold a tier at least as good as a value that a replayed plan attains."""
+        """Require a tier to be no worse than a value that a replayed plan attains."""
         goal = self.goals[name]
         expression = goal.terms.expression()
         model = self.context.model
@@ -187,7 +181,7 @@ class RoundModel:
     ) -> Completion:
         """Extend a plan's counts and evictions to values of all variables, the best ones for some tiers.
 
-        Where it succeeds, they are the model's `values`, from which the next search starts.
+        On success, they are the model's `values`, from which the next search starts.
         """
         submodels = self.submodels
         submodels.move_to(self.variable_index.values(counts, leaving, self.variables))
@@ -225,11 +219,9 @@ class RoundModel:
         watch: Callable[[int | None, int | None], None],
         workers: int = 0,
     ) -> SearchResult:
-        """Search for the best values of neighbouring tiers, in their order, within a time.
+        """Optimise adjacent tiers as one weighted sum, whose `weights` the caller keeps in range.
 
-        Several tiers become one weighted sum; the caller sees to it that the weights are in range
-        (`weights`). One worker finds the same every time, as long as its time suffices; by default all
-        workers of the options search.
+        All workers search by default. A single worker is deterministic unless it times out.
         """
         model = self.context.model
         sum_of = WeightedSum([self.goals[n] for n in names])

@@ -1,4 +1,4 @@
-"""A solution of the model of a round, in the words of the domain."""
+"""A solution of the round model."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Solution:
-    """Values of one solution: newcomers by (class, node), leavers by victim class, goals by name, devices."""
+    """Newly scheduled pods by (class, node), victims by class, goal values by name, and devices."""
 
     counts: Mapping[tuple[int, int], int]
     leaving: Mapping[int, int]

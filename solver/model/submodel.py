@@ -1,7 +1,7 @@
 """Submodels of a large model: some variables are free, all others keep their values.
 
-A submodel costs what it contains, not what the model contains: rows are reached from the free variables,
-their other terms are known from the row's activity, and limits are propagated before CP-SAT sees the rest.
+Extraction time depends on the submodel's size only: rows are reached from the free variables, and fixed terms
+come from each row's activity. Bounds are propagated before CP-SAT runs.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ class Submodels:
         return self.rows_at(variables)
 
     def extract(self, free: Ints) -> Submodel | None:
-        """Build the model of some distinct variables; None where the others leave them no values."""
+        """Build the model of some distinct variables; None if the others leave them no values."""
         rows = self.rows
         found, column = entries(self.columns.start, free)
         touched = self.rows_at(free)
@@ -141,7 +141,7 @@ class Triplets:
 
 
 def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Ints) -> tuple[Ints, Ints]:
-    """Tighten limits by the rows: what one term may add when all others are at their least, or most."""
+    """Tighten variable bounds by propagating each row's minimum and maximum activity."""
     up, size = terms.value > 0, np.abs(terms.value)
     for _ in range(PASSES):
         least, most = terms.reach(low, high, len(floor))

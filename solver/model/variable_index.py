@@ -28,16 +28,10 @@ if TYPE_CHECKING:
 class VariableIndex:
     """Count and eviction variables of a model, by node.
 
-    Attributes
-    ----------
-    counts, cls, node : ints
-        Each count's variable, its class and its node.
-    evictions, victim, victim_node : ints
-        Each eviction's variable, its victim class and its node.
-    decisive : ints
-        All counts and evictions: what a plan says; the other variables follow from it.
-    nodes : ints
-        Nodes where pods may newly stand.
+    - `counts`, `cls`, `node`: each count's variable, class and node.
+    - `evictions`, `victim`, `victim_node`: each eviction's variable, victim class and node.
+    - `decisive`: all counts and evictions; they determine the other variables.
+    - `nodes`: the nodes that can take a pending pod.
     """
 
     def __init__(self, context: Context) -> None:
@@ -85,12 +79,12 @@ class VariableIndex:
         return self.evictions[mine], self.victim_node[mine]
 
     def standing(self, cls: int, x: Ints) -> Ints:
-        """Nodes where pods of a class newly stand."""
+        """Nodes with newly scheduled pods of a class."""
         mine = slice(self._first[cls], self._first[cls + 1])
         return self.node[mine][x[self.counts[mine]] > 0]
 
     def node_of(self, variables: Ints) -> Ints:
-        """Nodes of some variables: of counts and evictions where they are, -1 of the others."""
+        """Return the node of each count or eviction variable, and -1 for other variables."""
         known = np.append(self._node_of, -1)
         return known[np.minimum(variables, len(self._node_of))]
 

@@ -1,4 +1,4 @@
-"""A solution in pods: what is to be put in order."""
+"""A solution as individual pods, before its steps are ordered."""
 
 from __future__ import annotations
 
@@ -13,10 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Assignment:
-    """A solution: pods on nodes, the running pods that leave, and what becomes of claims.
-
-    `deallocated` are places in `claim_keys`: claims that give their devices of the input back, free of cost.
-    """
+    """Placements, victims and allocations; `deallocated` indexes the `claim_keys` released at no cost."""
 
     placed: Mapping[int, int]
     victims: frozenset[int]

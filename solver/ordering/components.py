@@ -25,10 +25,7 @@ if TYPE_CHECKING:
 class Relations:
     """Order-sensitive components of a problem, independent of any solution.
 
-    Attributes
-    ----------
-    heedless : frozenset of int
-        Classes that take what the filters of others check, without a filter of their own for it.
+    `heedless` classes consume something that other profiles filter on but their own does not.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -76,10 +73,7 @@ class Relations:
 
 
 def _is_heedless(problem: Problem, cls: PodClass) -> bool:
-    """Whether a class takes what the filters of other profiles check and its own do not.
-
-    Such a class is bound after them.
-    """
+    """Whether a class consumes something that only other profiles check, and so must be bound last."""
     if len(problem.cluster.profiles) == 1:
         return False
     profile = problem.cluster.profile(cls.pod)

@@ -1,4 +1,4 @@
-"""What the searches for an order share: the problem by pods, and steps applied to a state."""
+"""Lookups and state changes shared by the order searches."""
 
 from __future__ import annotations
 
@@ -20,18 +20,10 @@ if TYPE_CHECKING:
 
 
 class OrderContext:
-    """One problem as seen by the searches for an order of its assignments.
+    """One problem, indexed by pod.
 
-    Attributes
-    ----------
-    relations : Relations
-        Which classes and victims matter to the filters of which others.
-    class_of, victim_class : dict
-        The class of each pending pod, and of each possible victim.
-    rank : dict
-        The place of each pending pod in the queue.
-    nodes_of_preemptors : dict
-        The nodes where a pod may be the preemptor of each possible victim.
+    `rank` is a pending pod's queue position; `nodes_of_preemptors` are the nodes on which a victim's
+    preemptor may be placed.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -54,7 +46,7 @@ class OrderContext:
     def start(self, assignment: Assignment) -> tuple[State, list[Move]]:
         """Return the state in which an order begins, after the deallocations that are possible at once.
 
-        They are free of cost; where no order is found after them, they may come later.
+        They are free of cost; if no order is found after them, they may come later.
         """
         state = self.problem.state.copy()
         return state, deallocate(self.cluster, state, assignment.deallocated)

@@ -55,7 +55,7 @@ def assign(problem: Problem, solution: Solution) -> Assignment:
 
 
 def counted(problem: Problem, outcome: Outcome) -> tuple[dict[tuple[int, int], int], dict[int, int]]:
-    """Return an outcome as the model counts it: newcomers by (class, node), leavers by victim class."""
+    """Count an outcome's newly scheduled pods by (class, node) and its victims by class."""
     class_of = {i: c.index for c in problem.classes for i in c.pods}
     victim_class = {i: v.index for v in problem.victims for i in v.pods}
     counts = Counter((class_of[i], node) for i, node in outcome.placed.items())
@@ -71,14 +71,9 @@ def complete(
     choose: Callable[[State, int, Ints], int] = first,
     until: Deadline | None = None,
 ) -> Completed:
-    """Follow valid moves, then bind one after the other whatever still passes somewhere.
+    """Apply valid moves, then bind every pending pod that still fits.
 
-    Parameters
-    ----------
-    order : iterable of int, optional
-        The pending pods; in queue order by default.
-    choose : callable, optional
-        From the state, a pod and the nodes where it passes, the node that it goes to; by default the first.
+    `order` defaults to queue order. `choose(state, pod, feasible nodes)` defaults to the first node.
     """
     cluster = problem.cluster
     state = problem.state.copy()
@@ -115,10 +110,7 @@ def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, unti
 
 
 def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> list[Move]:
-    """Return the part of a stuck sequence without wasted evictions and broken groups.
-
-    Of a group that is evicted whole no member leaves where not all do.
-    """
+    """Return a stuck sequence without its wasted evictions, broken groups and partial group evictions."""
     cluster = problem.cluster
     dropped: set[int] = set()
     while True:

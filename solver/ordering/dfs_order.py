@@ -26,11 +26,7 @@ DEEPEST = 400
 class DfsOrder:
     """The orders of one component's bindings, evictions and deallocations.
 
-    Parameters
-    ----------
-    claims : iterable of int
-        Claims to deallocate at any time (places in `claim_keys`); those of the assignment are deallocated as
-        soon as they can be.
+    `claims` (indices in `claim_keys`) may be deallocated at any time, the assignment's as early as possible.
     """
 
     def __init__(
@@ -49,14 +45,14 @@ class DfsOrder:
         self._deadline = deadline
         self._state = base.copy()
         self._claims = set(claims)
-        # pods of a class on a node are alike, but where others look at devices, only with the same devices
+        # pods of a class on a node are equivalent, unless filters read their devices and those differ
         self._groups: dict[tuple[int, int, Hashable], list[int]] = {}
         for i in sorted(assignment.placed, key=context.rank.__getitem__, reverse=True):
             index = context.class_of[i].index
             if index in component.classes:
                 given = context.devices_of(i, assignment) if component.choosing else ()
                 self._groups.setdefault((index, assignment.placed[i], given), []).append(i)
-        # Victims of other components left already: what needs them present is in their component.
+        # Victims of other components can go first: only their own component depends on them.
         for v in sorted(assignment.victims):
             if self._state.node_of[v] >= 0 and context.victim_class[v].index not in component.victims:
                 context.leave(self._state, [], v, assignment)

@@ -1,4 +1,4 @@
-"""A greedy order: bind what passes, let victims leave as late as possible."""
+"""A greedy order: bind feasible pods, and evict victims as late as possible."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class GreedyOrder:
-    """Bind what passes, carriers of order-sensitive rules first; a victim leaves when nothing else moves.
+    """Binds pods with order-sensitive rules first, and evicts a victim only if no pod can be bound.
 
-    A group of pods (one class, one node) that was refused is tried again when something changed that it may
-    look at: its node, or its component of order-sensitive rules. Gangs and devices may look at everything.
+    A rejected group (one class, one node) is retried after a change to its node or component, or after any
+    change if there are gangs or devices.
     """
 
     def __init__(self, context: OrderContext, assignment: Assignment) -> None:
@@ -67,7 +67,7 @@ class GreedyOrder:
         heapify(self._waiting)
 
     def run(self) -> bool:
-        """Fill `moves`; false where nothing moves any more and something is left."""
+        """Fill `moves`; return False if the order gets stuck."""
         looked_at_all = False
         while True:
             if self._round(0, once=False) or self._round(1, once=True) or self._round(2, once=False):
@@ -135,7 +135,7 @@ class GreedyOrder:
         return any(not self._served(v, pod) for n in nodes for v in self._victims.get(n, ()))
 
     def _served(self, victim: int, besides: int | None = None) -> bool:
-        """Whether a pod that waits may be the victim's preemptor, besides a pod and its gang."""
+        """Whether a pending pod may be the victim's preemptor, besides a pod and its gang."""
         return any(
             len(g.pods) > (g.pods[0] == besides)
             and self._context.serves(g.pods[0], victim)
@@ -174,7 +174,7 @@ class GreedyOrder:
         return found
 
     def _first(self, node: int) -> int | None:
-        """Rank in the queue of the first pod that waits for a node; None where none does."""
+        """Rank in the queue of the first pod that waits for a node; None if none does."""
         ranks = (self._context.rank[g.pods[0]] for g in self._on_node.get(node, ()) if g.pods)
         return min(ranks, default=None)
 
@@ -189,15 +189,10 @@ def _phase(relations: Relations, cls: PodClass) -> int:
 
 @dataclass
 class _Group:
-    """Pods of one class that wait for one node, the first of the queue first.
+    """The pending pods of one class and node, in queue order.
 
-    Attributes
-    ----------
-    phase : int
-        0 for carriers of order-sensitive rules, 1 for pods that these count, 2 for others; 3 for pods that
-        take what others look for without looking themselves: they come when nothing else moves.
-    component : int or None
-        The component of order-sensitive rules that the class belongs to.
+    `phase` is 0 for pods with order-sensitive rules, 1 for pods that those rules count, 2 for others, and 3
+    for `Relations.heedless` classes, which are bound only if nothing else can move.
     """
 
     number: int

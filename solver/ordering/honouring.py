@@ -1,8 +1,7 @@
-"""Victims within their budgets leave before those that violate, so that the eviction API agrees.
+"""Evict victims within their PodDisruptionBudgets before those that violate one.
 
-The eviction API grants what it is asked for first, a mark being the question. If the violating victims come
-last it refuses exactly them, since no smaller set would do (`solver.plans.budget_violations`). An order is
-taken only if it also passes the filters and the rules of the replay.
+The eviction API grants requests (marks) in order. If violating victims come last, it refuses exactly those,
+since their set is minimal (`solver.plans.budget_violations`). The new order must still pass the replay.
 """
 
 from __future__ import annotations
@@ -31,13 +30,7 @@ if TYPE_CHECKING:
 def honoured_first(
     cluster: Cluster, outcome: Outcome, value: ObjectiveVector, prefer: str
 ) -> tuple[Outcome, ObjectiveVector]:
-    """Put an admissible outcome in an order in which the eviction API refuses the violating victims alone.
-
-    Returns
-    -------
-    (Outcome, ObjectiveVector)
-        The same ones where that is so already, or where the filters admit no such order that was tried.
-    """
+    """Reorder an outcome so that the eviction API refuses only violating victims, if an order is found."""
     if value.in_turn:
         return outcome, value
     for moves in _orders(cluster, outcome, value):
@@ -45,9 +38,9 @@ def honoured_first(
         if run.fault or any(True for _ in inadmissible(cluster, moves)):
             continue
         reordered = derive_nominations(cluster, State.initial(cluster), moves, outcome.allocations)
-        worth = valuate(cluster, reordered, prefer, end=run.end)
-        if worth.in_turn and worth.costs == value.costs:
-            return reordered, worth
+        new_value = valuate(cluster, reordered, prefer, end=run.end)
+        if new_value.in_turn and new_value.costs == value.costs:
+            return reordered, new_value
     return outcome, value
 
 

@@ -1,10 +1,7 @@
 """Put a set of bindings and evictions in an order in which every step passes the framework's filters.
 
-First a greedy order: bind what passes, let victims leave as late as possible. Where it gets stuck, a
-depth-first search over the order-sensitive part (`solver.ordering.components`) either finds an order, or
-proves that there is none and names the components in conflict, or gives up at its limit.
-
-Source: docs/model.md.
+If the greedy order gets stuck, a depth-first search over the order-sensitive components finds an order,
+proves a conflict, or stops at its limit. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -33,10 +30,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class OrderResult:
-    """`moves` where an order was found, `conflict` where none exists, neither where the limit was reached.
+    """`moves` if an order was found, `conflict` if none exists, neither if the limit was reached.
 
-    `relaxing` could have made an order possible: victims that hold room where a pod of the conflict lands,
-    preemptors that could come for a victim in the conflict. More of them may help, fewer never do.
+    `relaxing` has the victims on the conflict's nodes and the possible preemptors of its victims. More of
+    them may permit an order; fewer never do.
     """
 
     moves: tuple[Move, ...] | None
@@ -46,13 +43,7 @@ class OrderResult:
 
 
 class Sequencer:
-    """Finds orders for assignments of one problem.
-
-    Attributes
-    ----------
-    context : OrderContext
-        What the searches for an order share.
-    """
+    """Finds orders for assignments of one problem."""
 
     def __init__(self, problem: Problem, *, limit: int = 20_000) -> None:
         self._problem = problem
@@ -146,7 +137,7 @@ class Sequencer:
         return OrderResult(None, component, self._relaxing(component, assignment), partial)
 
     def _relaxing(self, component: Component, assignment: Assignment) -> Component:
-        """Find what outside a component could have made an order of it possible."""
+        """Find the classes and victims outside a component that could make it orderable."""
         problem = self._problem
         landing = {
             n for i, n in assignment.placed.items() if self.context.class_of[i].index in component.classes
@@ -175,7 +166,7 @@ class Sequencer:
         return self.context.relations.component_of_victim.get(self.context.victim_class[victim].index)
 
     def _merged(self, assignment: Assignment) -> list[Component]:
-        """Components of the assignment, joined where a victim of one makes way for a newcomer of another."""
+        """Return the assignment's components, merged if a victim of one makes way for a pod of another."""
         sets = DisjointSets(len(self.context.relations.components))
         at: dict[int, set[int]] = {}
         used: set[int] = set()

@@ -1,1 +1,1 @@
-"""Nodes filled to the brim: plans that attain the bound by sums, where only room ties pods together."""
+"""Exact packing: plans that attain the aggregate bound if only capacity couples the pods."""

@@ -1,4 +1,4 @@
-"""The last nodes together: all that may stand on each, and a choice that takes every pod that is left."""
+"""Fill the last nodes together, by an exact cover of the remaining pods."""
 
 from __future__ import annotations
 
@@ -21,19 +21,9 @@ def exact_cover(
     demand: Ints,
     new_solver: Callable[[], cp_model.CpSolver],
 ) -> list[list[Ints]] | None:
-    """Choose patterns that add up to a demand; None where there is no such choice, or none was found.
+    """Choose one pattern per node so that they sum to `demand` (classes,); None if no cover is found.
 
-    Parameters
-    ----------
-    patterns : sequence of ints, each of shape (patterns of a kind of nodes, classes)
-    times : sequence of int
-        Nodes of each kind.
-    demand : ints, shape (classes,)
-
-    Returns
-    -------
-    list of lists of ints
-        For each kind a pattern for each of its nodes.
+    `patterns` (patterns, classes), the node counts `times` and the result each have one entry per node type.
     """
     every = np.concatenate(patterns)
     if ((every > 0).sum(axis=0)[demand > 0] == 0).any():
@@ -51,6 +41,6 @@ def exact_cover(
     if not cpsat.solve(solver, model, if_infeasible="no_solution").found:
         return None
     return [
-        [pattern for pattern, often in zip(known, mine, strict=True) for _ in range(solver.value(often))]
+        [pattern for pattern, count in zip(known, mine, strict=True) for _ in range(solver.value(count))]
         for known, mine in zip(patterns, taken, strict=True)
     ]

@@ -1,14 +1,14 @@
-"""Whether so many pods fit on so many nodes, as a covering: the linear relaxation, and what it proves.
+"""A covering relaxation that tests whether pods fit on a given number of nodes.
 
     minimise Σ_p λ_p
     Σ_p a_cp·λ_p + s_c >= size_c         for each class c
     Σ over the classes of a tier s_c <= spare of the tier
     0 <= s_c <= size_c, 0 <= λ_p
 
-λ_p nodes have pattern p, s_c pods of class c are left out. Let the prices π_c >= 0 be whole numbers, μ what
-the dearest pattern costs, and `need` what the pods cost at least of which no tier leaves out more than it
-may. If nodes·μ < need, the nodes cannot hold them. If they can, no node has a pattern p with
-μ − π·a_p > nodes·μ − need. All of this is decided in whole numbers: it holds exactly, whatever the prices.
+λ_p nodes have pattern p, and s_c pods of class c stay unscheduled. For integer dual values π_c >= 0, let μ be
+the highest value of a pattern and `need` the minimum value of the pods that must be scheduled. If nodes·μ <
+need, the pods do not fit. Otherwise no node has a pattern p with μ − π·a_p > nodes·μ − need. Integer
+arithmetic makes this exact for any dual values.
 
 Source: Gilmore and Gomory, A linear programming approach to the cutting-stock problem; Farley, A note on
 bounding a class of linear programming problems; fixing by reduced costs before patterns are listed as in
@@ -33,32 +33,23 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from .pool import Counts
 
-# Prices are multiples of 1 / SCALE; sums over the pods of a node are exact in 64-bit floats.
+# Dual values are multiples of 1 / SCALE; sums over the pods of a node are exact in 64-bit floats.
 SCALE = 2**30
 
 # Patterns that are added to the program at once, at most.
 MOST_ADDED = 40
 
-# What it costs to cover a pod by nothing, in nodes: a program has a solution before its patterns suffice.
+# Penalty for an uncovered pod, in nodes; it keeps the initial master feasible.
 UNCOVERED = 5.0
 
 
 @dataclass(frozen=True)
 class Covering:
-    """The question.
+    """A covering problem.
 
-    Attributes
-    ----------
-    patterns : int8, shape (patterns, classes)
-        What may stand on a node: for each plan there are such that have all its pods.
-    nodes : int
-        How many there are.
-    sizes : ints, shape (classes,)
-        Pods of each class.
-    tiers : sequence of ints
-        The classes of each tier: every class is in one.
-    spare : sequence of int
-        How many pods of each tier may be left out.
+    - `patterns` (patterns, classes): every feasible node load is contained in one.
+    - `sizes` (classes,): the pod counts.
+    - `tiers`, `spare`: a partition of the classes, and how many pods of each part may stay unscheduled.
     """
 
     patterns: Counts
@@ -68,25 +59,18 @@ class Covering:
     spare: Sequence[int]
 
     def least_cost(self, prices: Ints) -> int:
-        """Return what pods cost at least of which no tier leaves out more than it may."""
+        """Return the minimum total dual value of the pods that must be scheduled."""
         total = int(prices @ self.sizes)
         for classes, spare in zip(self.tiers, self.spare, strict=True):
-            dear = np.repeat(prices[classes], self.sizes[classes])
-            total -= int(np.sort(dear)[::-1][:spare].sum())
+            values = np.repeat(prices[classes], self.sizes[classes])
+            total -= int(np.sort(values)[::-1][:spare].sum())
         return total
 
 
 class Proof(NamedTuple):
-    """What prices prove.
+    """Whether the pods provably do not fit, and if they may, which patterns are `usable`.
 
-    Attributes
-    ----------
-    refuted : bool
-        Whether the pods do not fit.
-    slack : ints, shape (patterns,)
-        What each pattern is worth less than the dearest one, in multiples of 1 / `SCALE`.
-    usable : bools, shape (patterns,)
-        Patterns that nodes may have if they do fit.
+    `slack` (patterns,) is each pattern's value below the highest, in multiples of 1 / `SCALE`.
     """
 
     refuted: bool
@@ -95,27 +79,17 @@ class Proof(NamedTuple):
 
 
 def prove(covering: Covering, prices: Floats) -> Proof:
-    """Return what some prices prove, in whole numbers."""
-    whole = np.floor(np.clip(prices, 0.0, 1.0) * SCALE)
-    worth = (covering.patterns.astype(np.float64) @ whole).astype(np.int64)
-    dearest = int(worth.max(initial=0))
-    room = covering.nodes * dearest - covering.least_cost(whole.astype(np.int64))
-    slack = dearest - worth
-    return Proof(room < 0, slack, slack <= room)
+    """Evaluate the bound and reduced-cost fixing at some dual values, in integers."""
+    scaled = np.floor(np.clip(prices, 0.0, 1.0) * SCALE)
+    values = (covering.patterns.astype(np.float64) @ scaled).astype(np.int64)
+    highest = int(values.max(initial=0))
+    gap = covering.nodes * highest - covering.least_cost(scaled.astype(np.int64))
+    slack = highest - values
+    return Proof(gap < 0, slack, slack <= gap)
 
 
 class Relaxed(NamedTuple):
-    """A solution of the linear relaxation.
-
-    Attributes
-    ----------
-    nodes : float
-        Nodes that are taken.
-    prices : floats, shape (classes,)
-        What a pod of each class costs, in nodes.
-    taken : dict
-        Pattern -> nodes that have it.
-    """
+    """An LP solution: nodes used, dual values in nodes (classes,), and each pattern's multiplicity."""
 
     nodes: float
     prices: Floats
@@ -123,7 +97,7 @@ class Relaxed(NamedTuple):
 
 
 class Relaxation:
-    """The linear relaxation; of the patterns those are in it that have helped."""
+    """The linear relaxation, solved by column generation."""
 
     def __init__(self, covering: Covering) -> None:
         self._patterns, self._as_floats = covering.patterns, covering.patterns.astype(np.float32)

@@ -1,7 +1,6 @@
-"""Diving: patterns are held one after another where the linear relaxation takes them most.
+"""A diving heuristic that fixes the relaxation's integral patterns, or else its most used one.
 
-What is whole in the relaxation is held at once. Where the relaxation of what is left takes more nodes than
-are left, the next pattern is tried, and after a few of them some steps are taken back.
+If the residual problem needs too many nodes, the next pattern is tried; after a few failures it backtracks.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class _Step:
-    """Where a dive stands: what is left, its relaxation, and patterns that are not to be held here."""
+    """A dive's state: the remaining demand, its relaxation, and the patterns rejected here."""
 
     demand: Ints
     held: int
@@ -33,13 +32,7 @@ class _Step:
 def dive(
     covering: Covering, relaxation: Relaxation, seed: int, params: PackingParams, until: Deadline
 ) -> list[int] | None:
-    """Look for patterns, one for each node or fewer, that cover enough; None where none were found.
-
-    Parameters
-    ----------
-    relaxation : Relaxation
-        Of the same covering.
-    """
+    """Find a cover with at most one pattern per node, using the covering's relaxation; None on failure."""
     random = np.random.default_rng(seed)
     root = relaxation.solve(covering.sizes, until, covering.nodes)
     if root is None:
@@ -70,7 +63,7 @@ def dive(
 
 
 def _chosen(here: _Step) -> list[int]:
-    """Return what is whole, or else the pattern that is taken most; none where all are refused."""
+    """Return the integral patterns, or else the most used one; none if all were rejected."""
     some = {p: n for p, n in here.relaxed.taken.items() if n > TOLERANCE and p not in here.refused}
     whole = [p for p, n in some.items() for _ in range(int(n + TOLERANCE))]
     return whole or sorted(some, key=lambda p: (-some[p], p))[:1]

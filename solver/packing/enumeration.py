@@ -16,8 +16,8 @@ import numpy as np
 if TYPE_CHECKING:
     from ..backends.sparse_rows import Ints
 
-# Assignments of half a block, and pairs that may fit, beyond which nothing is listed; fewer where more rows
-# than this have a load of each.
+# Limits on the assignments of one half and on candidate pairs. Both shrink in proportion if there are
+# more than FEW_ROWS rows.
 MOST_HALVES = 1_000_000
 MOST_PAIRS = 2_000_000
 FEW_ROWS = 4
@@ -26,18 +26,10 @@ FEW_ROWS = 4
 def loads_between(weights: Ints, copies: Ints, floor: Ints, room: Ints, most: int) -> Ints | None:
     """List all x, 0 <= x <= copies, with floor <= weights·x <= room in every row.
 
-    Parameters
-    ----------
-    weights : ints, shape (rows, variables)
-        None negative.
-    most : int
-        How many there may be.
-
-    Returns
-    -------
-    ints, shape (found, variables), or None where they, or halves of them, are too many
+    `weights` (rows, variables) is non-negative. Returns (found, variables), or None if there are more than
+    `most` or a half is too large.
     """
-    # what weighs most goes first: where little fits after it, little is made
+    # heaviest first, which prunes early
     heavy = (weights / np.maximum(room, 1)[:, None]).max(axis=0, initial=0.0)
     order = np.argsort(-heavy, kind="stable")
     halves = []
@@ -57,16 +49,9 @@ def loads_between(weights: Ints, copies: Ints, floor: Ints, room: Ints, most: in
 
 @dataclass(frozen=True)
 class Assignments:
-    """Assignments of some variables: each but the first, which is all zeros, adds to another before it.
+    """A tree of assignments whose root is all zeros.
 
-    Attributes
-    ----------
-    loads : ints, shape (assignments, rows)
-        What they take.
-    base, variable, count : ints, shape (assignments,)
-        To which assignment each adds how much of which variable.
-    variables : int
-        How many there are.
+    Assignment i adds `count[i]` of `variable[i]` to assignment `base[i]`. `loads` is (assignments, rows).
     """
 
     loads: Ints
@@ -88,10 +73,7 @@ class Assignments:
 
 
 def assignments(weights: Ints, copies: Ints, room: Ints, most: int) -> Assignments | None:
-    """Make all assignments 0 <= x <= copies with weights·x <= room, and their loads.
-
-    None where they are too many: `most` is how many may be tried for one variable.
-    """
+    """List all 0 <= x <= copies with weights·x <= room; None if a variable needs over `most` trials."""
     loads = np.zeros((1, len(room)), dtype=np.int64)
     none = np.zeros(1, dtype=np.int64)
     made = [(none, none, none)]
@@ -107,20 +89,20 @@ def assignments(weights: Ints, copies: Ints, room: Ints, most: int) -> Assignmen
     return Assignments(loads, base, variables, count, weights.shape[1])
 
 
-def _fewer(most: int, room: Ints) -> int:
-    """Return how many loads there may be in so many rows."""
-    return most * FEW_ROWS // max(len(room), FEW_ROWS)
+def _fewer(most: int, capacity: Ints) -> int:
+    """Scale a limit down by the number of rows."""
+    return most * FEW_ROWS // max(len(capacity), FEW_ROWS)
 
 
-def _pairs(ones: Ints, others: Ints, floor: Ints, room: Ints) -> tuple[Ints, Ints] | None:
-    """Find the pairs whose loads add up to between floor and room in every row."""
-    width = room - floor + 1
-    if (width <= 0).any() or (room < 0).any():
+def _pairs(ones: Ints, others: Ints, floor: Ints, capacity: Ints) -> tuple[Ints, Ints] | None:
+    """Find the pairs whose total load is between floor and capacity in every row."""
+    width = capacity - floor + 1
+    if (width <= 0).any() or (capacity < 0).any():
         return np.zeros(0, dtype=np.int64), np.zeros(0, dtype=np.int64)
     # the two rows with the narrowest windows make the grid; with one row it is a line
-    narrow = np.argsort(width / (room + 1), kind="stable")[:2]
+    narrow = np.argsort(width / (capacity + 1), kind="stable")[:2]
     x, y = narrow[0], narrow[-1]
-    lines = room[y] // width[y] + 3
+    lines = capacity[y] // width[y] + 3
     cells = others // width
     keys = cells[:, x] * lines + cells[:, y]
     sorted_by = np.argsort(keys, kind="stable")
@@ -133,12 +115,12 @@ def _pairs(ones: Ints, others: Ints, floor: Ints, room: Ints) -> tuple[Ints, Int
         at = (corner[:, x] + step) * lines + corner[:, y]
         begin, end = np.searchsorted(keys, at), np.searchsorted(keys, at + 2)
         number = end - begin
-        if number.sum() > _fewer(MOST_PAIRS, room):
+        if number.sum() > _fewer(MOST_PAIRS, capacity):
             return None
         one = np.repeat(np.arange(len(ones)), number)
         other = sorted_by[np.arange(len(one)) + np.repeat(begin - np.cumsum(number) + number, number)]
         total = ones[one] + others[other]
-        good = ((total >= floor) & (total <= room)).all(axis=1)
+        good = ((total >= floor) & (total <= capacity)).all(axis=1)
         found.append((one[good], other[good]))
     first, second = (np.concatenate(part) for part in zip(*found, strict=True))
     return first, second

@@ -1,14 +1,12 @@
-"""Whether a tier of placed pods attains a value: counted in nodes, over all patterns of a node.
+"""Decide whether a `scheduled` tier can reach a value, by counting the nodes that it needs.
 
-    1. All maximal patterns of a node (`solver.packing.pool`), where nodes are alike once all victims have
-       left. Pods of the tiers below are not in them.
-    2. The linear relaxation of the covering, and what its prices prove (`solver.packing.covering`): that the
-       value is out of reach, or else which patterns may be on a node at all.
-    3. A dive over these for a plan (`solver.packing.dive`).
-    4. Where they are few, CP-SAT decides.
+1. List a node's maximal patterns without lower tiers (`pool`). Nodes must be equivalent without victims.
+2. Solve the covering relaxation (`covering`), which refutes the value or excludes patterns.
+3. Dive over the remaining patterns for a plan (`dive`).
+4. If few remain, CP-SAT decides.
 
-Only room is looked at, and the tiers of placed pods above are held: what is refuted is so for every plan, and
-what is found is yet to be put in order.
+Only capacity and the higher `scheduled` tiers are modelled. A refutation holds for every plan, but a packing
+still needs a valid order.
 """
 
 from __future__ import annotations
@@ -39,16 +37,16 @@ if TYPE_CHECKING:
 
 
 class Verdict(Enum):
-    """What is known of a value."""
+    """Whether a value is attainable."""
 
     REFUTED = auto()
     ATTAINED = auto()
-    """By room alone."""
+    """Considering capacity only."""
     OPEN = auto()
 
 
 class Answer(NamedTuple):
-    """Whether a value is attained, and newcomers by (class, node) that attain it."""
+    """A verdict and, if attained, the newly scheduled pods by (class, node)."""
 
     verdict: Verdict
     counts: Mapping[tuple[int, int], int] = {}
@@ -56,13 +54,7 @@ class Answer(NamedTuple):
 
 @dataclass
 class NodeCount:
-    """The question for the tiers of placed pods of one problem.
-
-    Parameters
-    ----------
-    new_solver : callable
-        Makes a solver with a limit in seconds.
-    """
+    """Decides one problem's `scheduled` tiers; `new_solver` takes a limit in seconds."""
 
     problem: Problem
     seed: int
@@ -73,7 +65,7 @@ class NodeCount:
 
     @cached_property
     def nodes(self) -> Bools | None:
-        """The nodes where pods may stand; None where they are not alike."""
+        """The feasible nodes; None unless they are equivalent."""
         problem = self.problem
         limits = np.array([cls.limit for cls in problem.classes], dtype=np.int64)
         chosen: Bools = np.logical_or.reduce(limits > 0)
@@ -83,10 +75,7 @@ class NodeCount:
         return chosen
 
     def lists(self, name: str, seconds: float) -> bool:
-        """List all patterns down to a tier if that is worth while in so much time; return whether it was.
-
-        Where it was not, each answer about the tier is open.
-        """
+        """Try to list all patterns down to a tier in time. If this fails, the tier's verdicts are open."""
         level, params = self._level(name), self.params
         if level not in self._pools:
             most = params.most_assignments * min(seconds / params.listing_seconds, 1.0)
@@ -94,13 +83,7 @@ class NodeCount:
         return self._pools[level] is not None
 
     def decide(self, held: Sequence[tuple[str, int]], name: str, target: int, until: Deadline) -> Answer:
-        """Decide whether a tier attains a target.
-
-        Parameters
-        ----------
-        held : sequence of (str, int)
-            Tiers above, no worse than these values.
-        """
+        """Decide whether a tier can reach a target, given the fixed higher tiers."""
         least = {**dict(held), name: target}
         level = self._level(name)
         if not self.lists(name, until.remaining):
@@ -138,13 +121,13 @@ class NodeCount:
             return None
         n = int(np.flatnonzero(nodes)[0])
         mine = [cls for cls in problem.classes if cls.priority >= level and cls.limit[n] > 0]
-        room = np.maximum([*problem.most_free[:, n].tolist(), int(problem.most_slots[n])], 0)
+        capacity = np.maximum([*problem.most_free[:, n].tolist(), int(problem.most_slots[n])], 0)
         asked = [[*cls.request.tolist(), 1] for cls in mine]
-        requests = np.array(asked, dtype=np.int64).reshape(len(mine), len(room)).T
+        requests = np.array(asked, dtype=np.int64).reshape(len(mine), len(capacity)).T
         copies = np.array([min(cls.size, int(cls.limit[n])) for cls in mine], dtype=np.int64)
-        scarce = requests @ copies > room
-        scarce[-1] = True  # some row there is
-        patterns = maximal_patterns(requests[scarce], copies, room[scarce], most)
+        scarce = requests @ copies > capacity
+        scarce[-1] = True  # keep at least one row
+        patterns = maximal_patterns(requests[scarce], copies, capacity[scarce], most)
         return None if patterns is None else (np.array([cls.index for cls in mine]), patterns)
 
     def _covering(self, level: int, chosen: Ints, patterns: Counts, least: Mapping[str, int]) -> Covering:
@@ -183,7 +166,7 @@ class NodeCount:
         return Answer(Verdict.ATTAINED, self._counts(chosen, covering, every))
 
     def _counts(self, chosen: Ints, covering: Covering, taken: Sequence[int]) -> dict[tuple[int, int], int]:
-        """Give a node to each pattern taken, and each pod to the first pattern that has room for it."""
+        """Assign a node to each chosen pattern, and each pod to the first pattern with a slot for it."""
         assert self.nodes is not None
         left, counts = covering.sizes.copy(), {}
         for n, p in zip(np.flatnonzero(self.nodes).tolist(), taken, strict=False):

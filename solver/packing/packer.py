@@ -1,14 +1,11 @@
-"""Packing: nodes filled one after another to an even share of the slack, the last few together.
+"""Fill nodes one by one to an even share of the slack, and the last few together.
 
-    1. A node is filled from a pool of pods, large ones first: all subsets whose load leaves no more than the
-       node's share of the slack, by meeting in the middle (`solver.packing.enumeration.loads_between`); the
-       one that leaves least.
-    2. When few nodes are left, all patterns that leave no more than the slack are listed, and CP-SAT looks
-       for a choice of them that takes every pod (`solver.packing.cover`).
-    3. Where a node cannot be filled, or there is no such choice, some nodes are emptied again.
+1. From a pool that favours large pods, list the subsets that waste at most the node's share of the slack
+   (`enumeration.loads_between`), and take the tightest.
+2. For the last nodes, list all patterns within the slack and let CP-SAT find an exact cover (`cover`).
+3. If either step fails, empty some nodes.
 
-No node ever leaves more than the slack of all, so what is left of the pods always fits what is left of the
-nodes in sum. Nothing here is a proof; that pods cannot be packed is never found out.
+Waste never exceeds the total slack, so the remaining pods always fit in aggregate. Failure proves nothing.
 
 Source: Horowitz and Sahni, Computing partitions with applications to the knapsack problem; the order of the
 steps is that of bin completion (Korf, A new algorithm for optimal bin packing).
@@ -36,21 +33,15 @@ if TYPE_CHECKING:
     from .params import PackingParams
     from .side import Side
 
-# A share of less than this is taken for as much where shares are compared.
+# Smaller shares are rounded up to this in comparisons.
 LEAST_SHARE = 0.5
 
-# How many shares of the slack a node may leave of a resource of which whole pods could be spared.
+# Shares of the slack that a node may waste of a resource that is not tight.
 LOOSE = 2.0
 
 
 class Packer:
-    """Packs the pods of one side.
-
-    Parameters
-    ----------
-    new_solver : callable
-        Makes a solver with a limit in seconds.
-    """
+    """Packs the pods of one side; `new_solver` takes a limit in seconds."""
 
     def __init__(
         self,
@@ -70,22 +61,12 @@ class Packer:
         self._fills = 0
 
     def run(self, until: Deadline, effort: int) -> Ints | None:
-        """Pack all pods; None where that was not achieved in time, or in so many attempts.
-
-        Parameters
-        ----------
-        effort : int
-            Fillings for each node, the last ones aside, at most.
-
-        Returns
-        -------
-        ints, shape (nodes, classes)
-        """
+        """Return pod counts, (nodes, classes); None on timeout or after `effort` fills per node."""
         params, nodes = self._params, len(self._side.rooms)
         filled = np.zeros((nodes, len(self._side.demand)), dtype=np.int64)
         free, failures = [int(n) for n in self._random.permutation(nodes)], 0
         left = self._side.demand.copy()
-        # a few nodes are filled together at once: another attempt finds little else
+        # the last nodes are filled together, so retrying them gains little
         most = effort * max(nodes - params.last, 0) + params.few
         while self._fills < most and not until.expired:
             if len(free) <= params.last:
@@ -116,25 +97,25 @@ class Packer:
         return int(self._random.integers(1, self._params.most_emptied + 1))
 
     def _slack(self, free: Sequence[int], left: Ints) -> Ints:
-        """Return what the free nodes have beyond what the pods that are left ask for."""
+        """Return the free nodes' capacity minus the remaining requests."""
         slack: Ints = self._side.rooms[free].sum(axis=0) - self._side.weights @ left
         return slack
 
     # -- one node --
 
     def _fill(self, free: Sequence[int], left: Ints) -> Ints | None:
-        """Fill the last of the free nodes; None where no pool had a subset that leaves little enough."""
+        """Fill the last free node; None if no pool has a tight enough subset."""
         side, params = self._side, self._params
         n, tight = free[-1], self._tight
-        slack, room = self._slack(free, left), side.rooms[n]
-        part = room / np.maximum(side.rooms[free].sum(axis=0), 1)
+        slack, capacity = self._slack(free, left), side.rooms[n]
+        part = capacity / np.maximum(side.rooms[free].sum(axis=0), 1)
         share = slack * part
         for _ in range(params.tries):
             self._fills += 1
             base, pool = self._draw(free, left, float(part.mean()))
-            here, rest = np.flatnonzero(pool), room - side.weights @ base
-            often = np.where(tight, self._closeness, LOOSE)
-            width = np.minimum((often * share).astype(np.int64), slack)
+            here, rest = np.flatnonzero(pool), capacity - side.weights @ base
+            factor = np.where(tight, self._closeness, LOOSE)
+            width = np.minimum((factor * share).astype(np.int64), slack)
             found = loads_between(
                 side.weights[:, here], pool[here], np.maximum(rest - width, 0), rest, params.most_listed
             )
@@ -145,7 +126,7 @@ class Packer:
                     self._choose_closer()
                 unused = (rest - found @ side.weights[:, here].T) / np.maximum(share, LEAST_SHARE)
                 base[here] += found[np.argmin(unused[:, tight].max(axis=1, initial=0.0))]
-                if self._may_stand(n, base):
+                if self._within_limits(n, base):
                     return base
             elif self._closeness < 1:
                 self._closeness = min(2 * self._closeness, 1.0)
@@ -154,30 +135,24 @@ class Packer:
         return None
 
     def _choose_closer(self) -> None:
-        """Let the next fillings leave less, or choose from fewer pods."""
+        """Make the next fills tighter, or their pools smaller."""
         if self._closeness > self._params.closest:
             self._closeness /= 2
         else:
             self._pool = max(self._pool - 2, self._params.least_pool)
 
     def _draw(self, free: Sequence[int], left: Ints, part: float) -> tuple[Ints, Ints]:
-        """Draw pods that a node takes in any case, and the pool from which it is filled up.
-
-        Parameters
-        ----------
-        part : float
-            Part of the room of all free nodes that the node has.
-        """
+        """Draw a node's fixed pods and its pool; `part` is its share of the remaining capacity."""
         side, params, random = self._side, self._params, self._random
         n, others = free[-1], free[:-1]
         spared = np.maximum(left - side.least[others].sum(axis=0), 0)
-        room, most = side.rooms[n], np.minimum(spared, side.most[n])
+        capacity, most = side.rooms[n], np.minimum(spared, side.most[n])
         places = side.most[others].sum(axis=0)
         forced = np.maximum(left - places, side.least[n])
         spare = max(1 - params.brim / max(part * left.sum(), 1), 0.0)
         even = np.floor(spare * part * left + random.random(len(left))).astype(np.int64) * (spare > 0)
         base = np.minimum(np.maximum(even, forced), most)
-        while (side.weights @ base > room).any():
+        while (side.weights @ base > capacity).any():
             base[random.choice(np.flatnonzero(base))] -= 1
         pods = np.repeat(np.arange(len(left)), most - base)
         eager = params.large_first * self._size + left / np.maximum(places + side.most[n], 1)
@@ -187,12 +162,12 @@ class Packer:
     # -- the last nodes --
 
     def _finish(self, free: list[int], left: Ints) -> Ints | None:
-        """Fill nodes with all pods that are left; None where no way was found."""
+        """Fill nodes with all pods that are left; None if no way was found."""
         side, params = self._side, self._params
         if (side.least[free].sum(axis=0) > left).any():
             return None
         if len(free) == 1:
-            fits = self._may_stand(free[0], left) and (self._slack(free, left) >= 0).all()
+            fits = self._within_limits(free[0], left) and (self._slack(free, left) >= 0).all()
             return left[None] if fits else None
         here, slack = np.flatnonzero(left), self._slack(free, left)
         kinds: dict[bytes, list[int]] = {}
@@ -223,7 +198,7 @@ class Packer:
             solver = self._new_solver(self._params.cover_work)
             solver.parameters.num_workers = 1
             solver.parameters.max_deterministic_time = self._params.cover_work
-            # such a model is small: what probing costs is more than the search
+            # on such a small model, probing costs more than the search
             solver.parameters.cp_model_probing_level = 0
             return solver
 
@@ -238,7 +213,7 @@ class Packer:
         return found
 
     def _branch(self, free: list[int], left: Ints, here: Ints, listed: Ints, share: Floats) -> Ints | None:
-        """Fill the last of the nodes in some ways near an even share of the slack, each time the others."""
+        """Branch on the last node's patterns that are closest to an even share of the slack."""
         unused = self._side.rooms[free[-1]] - listed @ self._side.weights[:, here].T
         off = (np.abs(unused - share) / np.maximum(share, LEAST_SHARE)).max(axis=1, initial=0.0)
         off += self._random.random(len(listed))
@@ -250,7 +225,7 @@ class Packer:
                 return found
         return None
 
-    def _may_stand(self, n: int, pattern: Ints) -> bool:
+    def _within_limits(self, n: int, pattern: Ints) -> bool:
         return bool(((pattern >= self._side.least[n]) & (pattern <= self._side.most[n])).all())
 
     def _with(self, pattern: Ints, free: list[int], left: Ints) -> Ints | None:

@@ -1,7 +1,6 @@
-"""All that may stand on a node: patterns to which no pod can be added.
+"""The maximal patterns of a node: loads to which no pod can be added.
 
-Where nodes are alike, what stands on each of them in a plan is part of such a pattern, so a question about
-plans that asks only for enough pods of each class is one about how often each pattern is taken.
+On equivalent nodes every load is contained in one, so covering a demand only needs their multiplicities.
 """
 
 from __future__ import annotations
@@ -19,30 +18,21 @@ if TYPE_CHECKING:
 
     Counts = NDArray[np.int8]
 
-# Pods of a class on a node beyond which a pattern is not kept in bytes.
+# Largest count that fits in an int8 pattern.
 MOST_COPIES = 127
 
-# Assignments that are looked at together.
+# Assignments processed at once.
 CHUNK = 50_000
 
 
 def maximal_patterns(weights: Ints, copies: Ints, room: Ints, most: int) -> Counts | None:
-    """List all x, 0 <= x <= copies, with weights·x <= room to which nothing can be added.
+    """List all maximal x with 0 <= x <= copies and weights·x <= room, as (patterns, classes).
 
-    Parameters
-    ----------
-    weights : ints, shape (rows, classes)
-        None negative.
-    most : int
-        Assignments that fit, also those to which something can be added, at most.
-
-    Returns
-    -------
-    int8, shape (patterns, classes), or None where there are too many
+    `weights` (rows, classes) is non-negative. Returns None beyond `most` assignments, maximal or not.
     """
     if (room < 0).any() or copies.max(initial=0) > MOST_COPIES:
         return None
-    # what weighs most goes first: where little fits after it, little is made
+    # heaviest first, which prunes early
     heavy = (weights / np.maximum(room, 1)[:, None]).max(axis=0, initial=0.0)
     order = np.argsort(-heavy, kind="stable")
     weights, copies = weights[:, order], copies[order]

@@ -1,10 +1,8 @@
-"""Who stands on each side of the cluster: the best sums, and of those the ones that leave most room.
+"""Choose the pods of each side of the cluster with the aggregate relaxation (`solver.bounds.summed`).
 
-The sums of `solver.bounds.summed`, one tier after another, then the largest least slack: how much of each
-resource stays free on each side, in parts of what the side has. Only room decides which nodes pods go to
-after that, so the more room is left the easier they are packed. Constraints that spread over domains of
-several nodes are held on the sums, as they will be once all are bound and all victims have left. That is
-stricter than they are for some orders, and so are the limits of each side: what is found here is no bound.
+Tiers are optimised in order. Then the minimum relative slack over sides and resources is maximised, which
+makes packing easier. Spread over multi-node domains is enforced on the final state. That and the limits per
+side are stricter than some orders require, so the result is not a bound.
 """
 
 from __future__ import annotations
@@ -33,14 +31,7 @@ MILLION = 1_000_000
 
 
 class Quotas(NamedTuple):
-    """How many pods of each class are to stand where.
-
-    Attributes
-    ----------
-    coming : ints, shape (sides, classes)
-    least, most : ints, shape (classes, nodes)
-        Limits on each node.
-    """
+    """Pod counts per side, (sides, classes), and limits per node, (classes, nodes)."""
 
     coming: Ints
     least: Ints
@@ -56,17 +47,9 @@ def quotas(
     params: PackingParams,
     until: Deadline,
 ) -> Quotas | None:
-    """Decide by sums who stands on each side; None where no numbers were found in time.
-
-    Parameters
-    ----------
-    held : sequence of (str, int)
-        Tiers that are no worse than these values.
-    names : sequence of str
-        Tiers below, in their order, each as good as the sums can have it.
-    """
+    """Optimise the tiers `names` in order, given the fixed tiers `held`; None if no solution is found."""
     sums = SummedModel(problem, sides.nodes)
-    # In Python's whole numbers: what all nodes have may be beyond 64 bits.
+    # Python integers, because total capacity may exceed 64 bits.
     amounts = [np.maximum(problem.most_free[:, side], 0).astype(object).sum(axis=1) for side in sides.nodes]
     sums.add_room(np.array([[*(-(-amount // MILLION)), 0] for amount in amounts]), 0, MILLION)
     lowest = {}
@@ -115,10 +98,9 @@ def _node_by_node(group: SpreadGroup) -> bool:
 
 
 def _alone(sides: Sides, group: SpreadGroup) -> int | None:
-    """Return the class that a constraint between nodes is about, where it may stand on all of them alike.
+    """Return the only class that a per-node spread constraint counts, if it may run on every node.
 
-    Then each node may have as many as the one with fewest and `maxSkew` more. Where other pods count as
-    well, or some node is out of reach, only `maxSkew` is made use of (`Sides.caps`).
+    Each node may then hold the minimum plus `maxSkew`. Otherwise the limit is `maxSkew` (`Sides.caps`).
     """
     matching = group.matching
     if len(matching.classes) != 1 or matching.victims or matching.fixed.any():
@@ -136,7 +118,7 @@ def _limit(
     coming: cp_model.IntVar,
     lowest: tuple[cp_model.IntVar, SpreadGroup] | None,
 ) -> None:
-    """Hold what all nodes of a side can have of a class to the limits of each."""
+    """Limit a class's pods on a side by the sum of its per-node limits."""
     nodes = int(sides.nodes[s].sum())
     if lowest is None:
         sums.model.add(coming <= int(sides.caps[c, sides.nodes[s]].sum()))
@@ -147,7 +129,7 @@ def _limit(
 
 
 def _spread(sums: SummedModel, sides: Sides, group: SpreadGroup) -> None:
-    """Hold a constraint between the domains of whole sides, as it is once all pods are there."""
+    """Enforce a spread constraint across sides in the final state."""
     domains = np.asarray(group.domain_of, dtype=np.int64)
     most = sum(cls.size for cls in group.matching.classes) + int(group.matching.fixed.sum())
     lowest = sums.model.new_int_var(0, most, "lowest")

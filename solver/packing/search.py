@@ -50,7 +50,7 @@ class Packing:
 
     @cached_property
     def worthwhile(self) -> bool:
-        """Whether only room decides, and nodes are of few types once all victims have left."""
+        """Whether only capacity matters, and there are few node types without victims."""
         if not suits(self.problem) or not self.sides.nodes:
             return False
         chosen = np.logical_or.reduce(self.sides.nodes)
@@ -64,7 +64,7 @@ class Packing:
 
     @cached_property
     def countable(self) -> bool:
-        """Whether only room decides, and nodes that pods may use are alike once all victims have left."""
+        """Whether only capacity matters, and the feasible nodes are equivalent without victims."""
         if not suits(self.problem) or not self.sides.nodes or self.node_count.nodes is None:
             return False
         if any(cls.served or not cls.bounded for cls in self.problem.classes):  # the counts must be bounds
@@ -74,18 +74,10 @@ class Packing:
     def plan(
         self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: Deadline
     ) -> Mapping[tuple[int, int], int] | None:
-        """Look for a plan with tiers no worse than the values held, and as good as can be in some others.
+        """Find a packing that keeps the tiers `held` and optimises `names` in order; None on failure.
 
-        None where none was found: in time, or in so many fillings.
-
-        Parameters
-        ----------
-        names : sequence of str
-            Those others, in their order.
-        effort : int
-            Fillings for each node of a side, at most; more as long as they take less time than the quotas.
-
-        Another call, be it with the same arguments, is another course of the search.
+        `effort` limits the fills per node, and grows while packing has taken less time than the quotas. Each
+        repeated call uses a new seed.
         """
         problem, sides = self.problem, self.sides
         asked = (*held, *names, effort)
@@ -103,14 +95,14 @@ class Packing:
                 found = self._packed(side, (self.seed, s, earlier), effort, until, seconds)
             if found is None:
                 return None
-            for n, standing in zip(np.flatnonzero(nodes).tolist(), found, strict=True):
-                counts.update({(c, n): int(standing[c]) for c in np.flatnonzero(standing).tolist()})
+            for n, pattern in zip(np.flatnonzero(nodes).tolist(), found, strict=True):
+                counts.update({(c, n): int(pattern[c]) for c in np.flatnonzero(pattern).tolist()})
         return counts
 
     def _quotas_of(
         self, held: Sequence[tuple[str, int]], names: Sequence[str], until: Deadline
     ) -> tuple[Quotas, float] | None:
-        """Return the quotas, the same in another course of the search, and the seconds they took."""
+        """Return the cached quotas and the seconds that they took."""
         asked = (*held, *names)
         if asked not in self._quotas:
             start = monotonic()
@@ -121,13 +113,13 @@ class Packing:
         return self._quotas[asked]
 
     def _packed(
-        self, side: Side, seed: Sequence[int], effort: int, until: Deadline, worth: float
+        self, side: Side, seed: Sequence[int], effort: int, until: Deadline, seconds: float
     ) -> Ints | None:
-        """Pack a side; more fillings follow while all took fewer seconds than it is worth."""
+        """Pack a side, raising the effort until `seconds` have passed."""
         start = monotonic()
         while True:
             found = Packer(side, (*seed, effort), self.new_solver, self.params).run(until, effort)
-            if found is not None or monotonic() - start >= worth or until.expired:
+            if found is not None or monotonic() - start >= seconds or until.expired:
                 return found
             effort *= self.params.more_fillings
 

@@ -1,4 +1,4 @@
-"""A side of a round as numbers: what pods ask for, what nodes have once all victims have left."""
+"""A side (nodes that share all spread domains) as arrays of requests and capacities."""
 
 from __future__ import annotations
 
@@ -20,20 +20,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Side:
-    """Nodes to be filled, and with what.
+    """A packing problem. Rows are the resources that can run short, and pod slots.
 
-    Attributes
-    ----------
-    weights : ints, shape (rows, classes)
-        What a pod takes of each resource, and of the pod slots, where they can run short.
-    rooms : ints, shape (nodes, rows)
-        What each node has of them.
-    free : ints, shape (nodes, rows)
-        What of it no victim has.
-    least, most : ints, shape (nodes, classes)
-        Pods of a class on each node, at least and at most.
-    demand : ints, shape (classes,)
-        Pods that are to stand on these nodes.
+    - `weights` (rows, classes): one pod's requests.
+    - `rooms`, `free` (nodes, rows): free capacity with all victims evicted, and with none.
+    - `least`, `most` (nodes, classes): pod limits per node.
+    - `demand` (classes,): the pods to place.
     """
 
     weights: Ints
@@ -98,19 +90,19 @@ def suits(problem: Problem) -> bool:
 
 
 def side_of(problem: Problem, nodes: Bools, least: Ints, most: Ints, demand: Ints) -> Side:
-    """Return the nodes of one side, in units in which all requests are whole."""
+    """Build one side, dividing each row by the greatest common divisor of its requests."""
     ones = np.ones(len(problem.classes), dtype=np.int64)
     weights = np.column_stack(([cls.request for cls in problem.classes], ones)).T.astype(np.int64)
-    rooms = np.vstack((problem.most_free, problem.most_slots))[:, nodes].astype(np.int64)
-    rooms = np.maximum(rooms, 0)
+    capacities = np.vstack((problem.most_free, problem.most_slots))[:, nodes].astype(np.int64)
+    capacities = np.maximum(capacities, 0)
     free = np.vstack((problem.free_now, problem.slots_now))[:, nodes].astype(np.int64)
-    scarce = weights @ demand > rooms.min(axis=1, initial=np.iinfo(np.int64).max)
-    scarce[-1] = True  # some row there is
-    weights, rooms, free = weights[scarce], rooms[scarce], free[scarce]
+    scarce = weights @ demand > capacities.min(axis=1, initial=np.iinfo(np.int64).max)
+    scarce[-1] = True  # keep at least one row
+    weights, capacities, free = weights[scarce], capacities[scarce], free[scarce]
     grain = np.maximum(np.gcd.reduce(weights, axis=1), 1)
     return Side(
         weights // grain[:, None],
-        (rooms // grain[:, None]).T,
+        (capacities // grain[:, None]).T,
         (free // grain[:, None]).T,
         least[:, nodes].T,
         most[:, nodes].T,
