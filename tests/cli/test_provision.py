@@ -35,6 +35,23 @@ def test_the_purchase_stands_in_tables(run):
     assert "n-new-2" in text
 
 
+@pytest.mark.parametrize(
+    "spec, reason",
+    [
+        ({"schedulerName": "other"}, "whose scheduler has no profile"),
+        ({"schedulingGates": [{"name": "quota"}]}, "with scheduling gates"),
+    ],
+)
+def test_pods_outside_the_queue_count_as_left(run, spec, reason):
+    spec = {"containers": [{"name": "c", "image": "i"}], **spec}
+    extra = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "extra"}, "spec": spec}
+    file = run.folder / "cluster"
+    file.write_text(f"{file.read_text()}\n---\n{json.dumps(extra)}")
+    text = run().stdout
+    assert "2 nodes for 4: 4 waiting pods placed, 1 left" in text
+    assert f"no node is bought for pods {reason}: default/extra" in text
+
+
 def test_the_document_has_tiers_with_bounds(run):
     document = json.loads(run("-o", "json").stdout)
     assert document["purchase"]["price"] == 4

@@ -1,4 +1,4 @@
-"""The door: which nodes to buy for the pods that wait, as a document."""
+"""Choose the nodes to buy for the pending pods, and build the result document."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ....models.progress import unwatched
 from ....models.results.provision import BoughtNodes, Heuristic, Provision, Purchase, PurchaseTier
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from ...assumptions import of_purchase
+from ...assumptions import about, of_purchase
 from .master import PRICE
 from .owned import owned_nodes, what_is_left
 from .search import search
@@ -82,6 +82,9 @@ def provision(
     told = tuple(_tiers(market, found))
     as_good = [trial.price for trial in found.heuristics.values() if trial.placed >= best.placed]
     placed = best.plan.placed()
+    unqueued = {item.pod for item in best.plan.unschedulable} - market.waiting.keys()
+    gated = [pod.key for pod in snapshot.pods if pod.key in unqueued and pod.spec.scheduling_gates]
+    unmapped = [pod.key for pod in snapshot.pods if pod.key in unqueued and not pod.spec.scheduling_gates]
     return Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / MILLION,
@@ -90,12 +93,17 @@ def provision(
         tiers=told,
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / MILLION if as_good else None,
-        waiting=tuple(sorted(pod for pod in market.waiting if pod not in placed)),
+        waiting=tuple(sorted(pod for pod in (*market.waiting, *gated, *unmapped) if pod not in placed)),
         refusals=() if found.interrupted else tuple(offer_refusals(market, best, max_price)),
         daemons=market.bought(best.counts).daemons,
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
-        assumptions=("no running pod moves or is preempted", *of_purchase(snapshot, catalogue, owned)),
+        assumptions=(
+            "no running pod moves or is preempted",
+            *about("no node is bought for pods with scheduling gates", gated),
+            *about("no node is bought for pods whose scheduler has no profile", unmapped),
+            *of_purchase(snapshot, catalogue, owned),
+        ),
         interrupted=found.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
