@@ -17,30 +17,46 @@ from .view import EVERYTHING, View
 from .words import count
 
 _MEANING: Final[dict[Fate, tuple[str, str]]] = {
-    "starts": ("start", "runs only after the change"),
-    "comes": ("be new and run", "new, and runs"),
-    "waits": ("wait", "runs only before the change"),
-    "queues": ("be new and wait", "new, and waits"),
-    "evicted": ("be evicted", "is evicted only after the change"),
-    "spared": ("be spared", "is evicted only before the change"),
-    "lost": ("be lost", "is lost with its node: no controller recreates it"),
-    "removed": ("be removed", "is removed"),
-    "moves": ("be elsewhere", "is on another node"),
+    "starts": ("newly scheduled", "scheduled only with the change"),
+    "comes": ("created and scheduled", "new pod, scheduled"),
+    "waits": ("left pending", "pending after the change"),
+    "queues": ("created but pending", "new pod, pending"),
+    "evicted": ("evicted", "evicted only with the change"),
+    "spared": ("no longer evicted", "evicted only without the change"),
+    "lost": ("lost", "lost with its node: no controller recreates it"),
+    "removed": ("removed", "removed"),
+    "moves": ("on another node", "on another node"),
 }
-"""What becomes of a pod, as a verb and as a remark, the more important first."""
+"""Each effect on a pod, worded for the summary and for the table, most important first."""
 
-_MARK: Final = "<- first difference"
 _ORDER: Final = {fate: number for number, fate in enumerate(_MEANING)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     """Return the report: all rounds as one table, then what each scenario changes, its tiers and its pods."""
-    parts: list[RenderableType] = [Text(answer.instance, style="bold"), *view.remark]
+    parts: list[RenderableType] = [
+        Text(answer.instance, style="bold"),
+        Text(f"  {_headline(answer)}", style="bold"),
+        *view.remark,
+    ]
     parts += _rounds(answer)
     for scenario in answer.scenarios:
         parts += _scenario(scenario, view)
         parts += assumptions_section(scenario.assumptions)
     return Group(*parts)
+
+
+def _headline(answer: WhatIf) -> str:
+    scenarios = answer.scenarios
+    if len(scenarios) == 1:
+        effect = f"after the change: {_summary(scenarios[0].pods) or 'no pod is affected'}"
+    else:
+        effect = (
+            f"pods are affected in {sum(bool(each.pods) for each in scenarios)} of {len(scenarios)} scenarios"
+        )
+    rounds = (answer.before, *(each.after for each in scenarios))
+    proven = all(each.optimal.status == "OPTIMAL" for each in rounds)
+    return effect if proven else f"{effect} (not proven optimal)"
 
 
 def _rounds(answer: WhatIf) -> list[RenderableType]:
@@ -93,24 +109,24 @@ def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
 
 
 def what_changes(scenario: WhatIfScenario) -> list[str]:
-    """Return the sentences that a reader should remember of a scenario: of the optimum, and of greedy."""
-    optimal, greedy = _told(scenario.pods), _told(scenario.greedy_pods)
+    """Summarise a scenario's effect on the pods, in the best plan and with greedy."""
+    optimal, greedy = _summary(scenario.pods), _summary(scenario.greedy_pods)
     if not optimal and not greedy:
         return ["Nothing changes for any pod."]
     return [
-        f"In the optimum {optimal or 'nothing changes'}.",
-        f"With greedy {greedy or 'nothing changes'}.",
+        f"Best plan: {optimal or 'nothing changes'}.",
+        f"Greedy: {greedy or 'nothing changes'}.",
     ]
 
 
-def _told(pods: tuple[WhatIfPod, ...]) -> str:
-    """Return `1 pod would wait, 2 be elsewhere`; empty for none."""
+def _summary(pods: tuple[WhatIfPod, ...]) -> str:
+    """Return `1 pod left pending, 2 on another node`; empty for none."""
     numbers = Counter(pod.change for pod in pods)
-    told = [(numbers[change], verb) for change, (verb, _) in _MEANING.items() if numbers[change]]
-    if not told:
+    counts = [(numbers[change], effect) for change, (effect, _) in _MEANING.items() if numbers[change]]
+    if not counts:
         return ""
-    (number, verb), *others = told
-    return ", ".join([f"{count(number, 'pod')} would {verb}", *(f"{n} {words}" for n, words in others)])
+    (number, effect), *others = counts
+    return ", ".join([f"{count(number, 'pod')} {effect}", *(f"{n} {words}" for n, words in others)])
 
 
 def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:

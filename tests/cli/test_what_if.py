@@ -41,7 +41,7 @@ def test_scenarios_stand_in_one_table_files_first_each_on_the_cluster_as_it_is(t
     ]
     table = run(WEB, *files, "--remove", "b-1").stdout
     head = table.partition("\n\none\n")[0]
-    assert [line.split()[0] for line in head.splitlines()[5:]] == ["before", "one", "two", "options"]
+    assert [line.split()[0] for line in head.splitlines()[6:]] == ["before", "one", "two", "options"]
 
 
 def test_a_scenario_may_come_from_standard_input():

@@ -6,12 +6,14 @@ from support.what_if import changed, cluster, node, pod
 
 from kubestow.models.results.what_if import WhatIf
 from kubestow.planners.comparison.what_if import what_if
+from kubestow.reports.html.page import changes_page
 from kubestow.reports.layout import show
 from kubestow.reports.what_if import what_if_report
 from kubestow.solver.api import SolveOptions
 
 PAGE = """\
 cluster
+  pods are affected in 1 of 2 scenarios
 
 Rounds
            scheduled   evictions   violations   greedy              first difference         proof
@@ -32,8 +34,8 @@ Tiers, most important first
 test
   removed nodes: n2
   recreated pods: shop/r
-In the optimum 2 pods would wait.
-With greedy 2 pods would wait.
+Best plan: 2 pods left pending.
+Greedy: 2 pods left pending.
 
 Tiers, most important first
   tier                     before   bound   greedy   after   bound   greedy
@@ -42,9 +44,9 @@ Tiers, most important first
 
 Affected pods
   pod      before   after
-  ─────────────────────────────────────────────────────
-  shop/p   n2       -       runs only before the change
-  shop/r   n2       -       runs only before the change
+  ──────────────────────────────────────────────────
+  shop/p   n2       -       pending after the change
+  shop/r   n2       -       pending after the change
 
 Assumptions
   - new pods equal the old ones, as the input lacks their controller: ReplicaSet shop/r
@@ -98,3 +100,9 @@ def test_what_is_not_proven_is_open_and_the_table_of_rounds_has_the_gap():
     page = written(found.model_copy(update={"scenarios": (scenario,)}))
     assert f"{DIFFERS} is 0, at most 1 (gap 1)" in " ".join(page.split())
     assert "1 (open)" in page
+    assert "after the change: 2 pods left pending (not proven optimal)" in page
+
+
+def test_the_html_page_starts_with_the_headline():
+    page = changes_page(answer())
+    assert page.index("pods are affected in 1 of 2 scenarios") < page.index("<table")
