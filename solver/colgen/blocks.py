@@ -31,7 +31,7 @@ LINKING: Final = -1
 
 _SCALE: Final = 2_520
 _LARGEST_DUAL: Final = 20
-_PRICING_LIMIT: Final = 0.5
+_PRICING_LIMIT: Final = 2.0
 
 
 class BlockProgram:

@@ -24,6 +24,8 @@ def choose_departures(run: TierRun) -> None:
         name.startswith("scheduled") for name in list(state.incumbent.valuation.by_name())[len(state.held) :]
     ):
         return  # the columns know only the pods of the tiers above
+    if state.gangs is not None:
+        return
     until = run.until.fraction(run.params.departures_share)
     found = state.departing.plan(run.name, state.held, until.fraction(0.7))
     for attempt in range(_ATTEMPTS):

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 _PATIENCE: Final = 1_000
 _PATIENCE_PER_POD: Final = 3
 # Time slices for repacking; it stops at the first that gains little.
-_SLICES: Final = 6
+_SLICES: Final = 8
 
 
 class LocalSearch:
@@ -196,7 +196,7 @@ class LocalSearch:
         """Try the incumbent briefly; if tiers stay open, pack the solution of the relaxation as well."""
         descent, layout = self._descent, self._descent.layout
         self._set_floors(Deadline.after(0), len(self._names))
-        descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.1))
+        descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
         if not descent.open_tiers():
             return
         selection = self._ideal(until.fraction(0.5))
@@ -220,14 +220,14 @@ class LocalSearch:
         before = size = sum([item.units for item in left])
         for _ in range(_SLICES):
             last, size = size, descent.place_all(left, self._patience, until.fraction(0.2))
-            if not 0 < size <= 0.8 * last:
+            if not 0 < size <= (0.97 if size < first / 8 else 0.8) * last:
                 break
         if 0 < size <= first / 4:
             if size < before:
                 self._packing = layout.save(), list(left), first
             descent.make_space(left, self._patience // 2, until.fraction(0.7))
         fill(layout, until)
-        descent.run(self._patience // 2, until)
+        descent.run(self._patience // 2, until.fraction(0.6))
         if layout.cost > cost:
             layout.restore(saved)
 

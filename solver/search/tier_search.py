@@ -151,10 +151,9 @@ class Search:
     def _packs_exactly(self) -> bool:
         """Whether an exact method should run before local search."""
         state = self.state
-        by_domains = self._mostly_grouped() and not self.problem.victims
-        return state.gangs is not None or (
-            state.leaves_out() and (by_domains or state.filling.worthwhile or has_few_types(state))
-        )
+        if self._mostly_grouped():
+            return state.gangs is not None or not self.problem.victims
+        return state.leaves_out() and (state.filling.worthwhile or has_few_types(state))
 
     def _mostly_grouped(self) -> bool:
         cluster = self.problem.cluster
