@@ -19,11 +19,10 @@ from .registry import BenchSpec, Column, register
 ENGINES = {
     "nothing": (),
     "local search": (),
-    "refill": ("refill",),
+    "gang domains": ("decompose_by_domain",),
     "departures": ("count_departures", "choose_departures"),
     "packing": ("pack_once", "pack", "count_nodes"),
     "node types": ("fill_types",),
-    "patterns": ("attain", "sharpen"),
     "neighbourhoods": ("improve_briefly", "improve_small", "improve_to_the_end"),
 }
 """The phases of each engine."""
@@ -32,6 +31,7 @@ ROUNDS: dict[str, Callable[[int], Snapshot]] = {
     "3 pods a node": lambda nodes: snapshot_of(deployments(nodes, 1, pods_per_node=3, demand=1.2)),
     "10 pods a node": lambda nodes: snapshot_of(deployments(nodes, 1, demand=1.2)),
     "33 pods a node": lambda nodes: snapshot_of(deployments(nodes, 1, pods_per_node=33, demand=1.2)),
+    "GPU gangs": lambda nodes: ks.generate("production", 1, nodes=nodes, situation="gpu-burst").snapshot,
     "zone loss": lambda nodes: ks.generate("production", 1, nodes=nodes, situation="zone-loss").snapshot,
 }
 
@@ -55,7 +55,7 @@ ABLATION = register(
         cases=tuple(
             {"instance": r, "without": e, "nodes": 300, "seconds": 15.0} for r in ROUNDS for e in ENGINES
         ),
-        quick=({"instance": "3 pods a node", "without": "refill", "nodes": 6, "seconds": 0.3},),
+        quick=({"instance": "3 pods a node", "without": "departures", "nodes": 6, "seconds": 0.3},),
         measure=measure,
         columns=(
             Column("round", "{instance}"),

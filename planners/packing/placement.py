@@ -14,8 +14,8 @@ import numpy as np
 
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.affinity_groups import term_matcher
-from ...framework.rules.spread import hard_constraints
 from ...solver.bounds.capacities import capacities_of
+from ...solver.local.building import usable_nodes
 from ...solver.local.construction import usable_capacity_lost
 from ...solver.local.coupling import rules_by_pod
 from ...solver.local.items import OUT, Item, Region
@@ -202,10 +202,7 @@ class Placement:
 
 def _allowed(problem: Problem, cls: PodClass) -> Bools:
     """Return the nodes of a class, within the domains that satisfy its pod affinity now, if any do."""
-    cluster, capacities = problem.cluster, capacities_of(problem)
-    mask = cls.mask & (capacities.free[capacities.demand[cls.index] > 0] >= 0).all(axis=0)
-    for constraint in hard_constraints(cluster, cls.pod):
-        mask &= cluster.domains(constraint.topology_key).present
+    cluster, mask = problem.cluster, usable_nodes(problem, cls)
     terms = required_affinity(cluster, cls.pod)
     for term in terms:
         domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)

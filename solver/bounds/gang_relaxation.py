@@ -1,8 +1,8 @@
 """An integer relaxation for gangs that compete for small domains, such as racks.
 
 It is the pool relaxation with a pool for each node. Equivalent gangs are counted per domain instead of being
-distinguished, which drops spread, anti-affinity and weights. Each domain is a block of a Dantzig-Wolfe
-decomposition, so the bound knows that gangs and victims come whole.
+distinguished, which drops spread, anti-affinity, weights and the rules of trees. Each domain is a block of a
+Dantzig-Wolfe decomposition, so the bound knows that gangs and victims come whole.
 """
 
 from __future__ import annotations
@@ -31,15 +31,10 @@ _MOST_IN_BLOCK: Final = 400
 
 
 def gang_relaxation(problem: Problem, new_solver: SolverFactory, workers: int) -> GangRelaxation | None:
-    """Return the relaxation, or None if no gang needs a domain or the program would be too large."""
+    """Return the relaxation, or None if it would be too large or most gangs with a domain are in trees."""
     cluster, units = problem.cluster, dict[int, "list[PodClass]"]()
     keyed = [g for c in problem.classes if (g := group_of(cluster, c.pod)) and g.topology_keys]
-    if (
-        not keyed
-        or any(g.parent for g in keyed)
-        or not problem.fits_in_64_bits
-        or capacities_of(problem).uncounted
-    ):
+    if not problem.fits_in_64_bits or 2 * sum(bool(g.parent) for g in keyed) >= len(keyed):
         return None
     for cls in problem.classes:
         group = group_of(cluster, cls.pod)

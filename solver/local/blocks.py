@@ -52,7 +52,7 @@ def search_blocks(
         random.seed(seed + block)
         return search(mine), {k: node for k, node in enumerate(layout.save()) if node != before[k]}
 
-    results = [result for _, result in Processes(count).run(work, None, range(count), print)]
+    results = [result for _, result in Processes(count).run(work, None, range(count), lambda *_: None)]
     for result in results:
         if isinstance(result, Lost):
             raise result.error

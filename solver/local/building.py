@@ -36,6 +36,17 @@ def build_layout(problem: Problem, names: Sequence[str]) -> Layout:
     return _Builder(problem, names).layout()
 
 
+def usable_nodes(problem: Problem, cls: PodClass) -> Bools:
+    """Return the nodes of a class that are not overcommitted and have the topology keys that it needs."""
+    cluster, capacities = problem.cluster, capacities_of(problem)
+    mask = cls.mask & (capacities.free[capacities.demand[cls.index] > 0] >= 0).all(axis=0)
+    for constraint in hard_constraints(cluster, cls.pod):
+        mask &= cluster.domains(constraint.topology_key).present
+    for term in required_affinity(cluster, cls.pod):
+        mask &= cluster.domains(term.topology_key).present
+    return np.asarray(mask)
+
+
 class _Builder:
     def __init__(self, problem: Problem, names: Sequence[str]) -> None:
         self._problem = problem
@@ -91,15 +102,6 @@ class _Builder:
             self._regions[flags] = Region(np.flatnonzero(mask).tolist(), flags)
         return self._regions[flags]
 
-    def _mask(self, cls: PodClass) -> Bools:
-        cluster, capacities = self._problem.cluster, self._capacities
-        mask = cls.mask & (capacities.free[capacities.demand[cls.index] > 0] >= 0).all(axis=0)
-        for constraint in hard_constraints(cluster, cls.pod):
-            mask &= cluster.domains(constraint.topology_key).present
-        for term in required_affinity(cluster, cls.pod):
-            mask &= cluster.domains(term.topology_key).present
-        return np.asarray(mask)
-
     def _pending(self) -> Iterator[Item]:
         demand = self._capacities.demand
         sizes = (demand @ self._unit_sizes).tolist()
@@ -111,7 +113,7 @@ class _Builder:
             weight = self._weights[tiers.scheduled(cls.priority)]
             weight += self._weights.get(tiers.weight(cls.priority), 0) * worth.of_pod.get(cls.pod, 0)
             weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
-            region, rules = self._region(self._mask(cls)), self._rules.get(cls.pod)
+            region, rules = self._region(usable_nodes(self._problem, cls)), self._rules.get(cls.pod)
             priority = cls.priority if cls.preempts else NO_PRIORITY
             pinned = not region.nodes
             for pod in cls.pods:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.rules.groups import groups
 from ...models import tiers
 from ..backends.cpsat import new_solver
 from ..backends.interrupts import run_interruptibly
@@ -61,8 +60,7 @@ def share_out(state: SearchState) -> bool:
 def has_few_types(state: SearchState) -> bool:
     """Whether `fill_types` applies, and is not misled by ignoring pod groups."""
     problem = state.problem
-    grouped = sum(len(group.pending) for group in groups(problem.cluster))
-    if problem.victims or 10 * grouped > len(problem.cluster.pending):
+    if problem.victims or state.grouped_share > 0.1:
         return False
     return type_round(problem, state.params.columns.most_types, Evictable.STAY) is not None
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
+from ...models import tiers
+
 if TYPE_CHECKING:
     from .tier_run import TierRun
 
@@ -20,12 +22,9 @@ def count_departures(run: TierRun) -> None:
 def choose_departures(run: TierRun) -> None:
     """Round the solution behind that bound, and let local search repair it."""
     state = run.state
-    if any(
-        name.startswith("scheduled") for name in list(state.incumbent.valuation.by_name())[len(state.held) :]
-    ):
-        return  # the columns know only the pods of the tiers above
-    if state.gangs is not None:
-        return
+    unknown = sum(c.size for c in state.problem.classes if tiers.scheduled(c.priority) not in run.names)
+    if max(unknown / max(len(state.problem.cluster.pending), 1), state.grouped_share) > 0.1:
+        return  # the columns know neither groups nor the pods of lower tiers; a few can be repaired
     until = run.until.fraction(run.params.departures_share)
     found = state.departing.plan(run.name, state.held, until.fraction(0.7))
     for attempt in range(_ATTEMPTS):

@@ -210,7 +210,7 @@ class LocalSearch:
     def _finish_packing(self, until: Deadline) -> None:
         """Place the pods that the packing has left over, and descend from it if it becomes the best layout.
 
-        A packing that is getting on well is kept without the extra victims, for the next search to continue.
+        A packing that still improves is saved before victims are added, and the next search continues it.
         """
         assert self._packing is not None
         descent, layout = self._descent, self._descent.layout

@@ -8,6 +8,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ...framework.measures.weights import placed_weight
+from ...framework.rules.groups import groups
 from ...models import tiers
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
@@ -158,6 +159,12 @@ class SearchState:
     def large(self) -> bool:
         """Whether the decisions alone make the model a large one, which need not be built for that."""
         return self.decisions > self.params.small_model
+
+    @property
+    def grouped_share(self) -> float:
+        """The share of the pending pods that belong to a pod group."""
+        cluster = self.problem.cluster
+        return sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
 
     @property
     def size(self) -> tuple[int, int]:

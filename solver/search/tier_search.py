@@ -18,7 +18,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ...framework.rules.groups import groups
 from ...models.progress import ProgressListener, unwatched
 from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, OutOfTime, monotonic
@@ -151,13 +150,9 @@ class Search:
     def _packs_exactly(self) -> bool:
         """Whether an exact method should run before local search."""
         state = self.state
-        if self._mostly_grouped():
+        if state.grouped_share >= 0.5:
             return state.gangs is not None or not self.problem.victims
         return state.leaves_out() and (state.filling.worthwhile or has_few_types(state))
-
-    def _mostly_grouped(self) -> bool:
-        cluster = self.problem.cluster
-        return 2 * sum(len(group.pending) for group in groups(cluster)) >= len(cluster.pending)
 
     def _search_tiers(self) -> None:
         state, names = self.state, [t.name for t in self.valuation.tiers]
@@ -219,7 +214,7 @@ class Search:
         until = Deadline.after(self._domains.share * state.seconds_left)
         if state.seconds_left <= 0 or not state.leaves_out():
             return
-        if (self._local.complete and not self._mostly_grouped()) or (
+        if (self._local.complete and state.grouped_share < 0.5) or (
             state.large and self.problem.victims and state.gangs
         ):
             return  # it knows neither the other pods nor victims

@@ -1,5 +1,7 @@
 """Local search by itself: its incremental cost, its plans, and the bounds beside it."""
 
+import itertools
+import sys
 from random import Random
 
 import pytest
@@ -7,10 +9,18 @@ from support.builders import cluster, group, key, node, pod
 from support.proof import OPTIONS
 
 from kubestow.encoders.build import build_problem
+from kubestow.encoders.domains.master import domain_masters
 from kubestow.framework.build import build_cluster
+from kubestow.instances.generators.generated import deployments
+from kubestow.instances.manifests import snapshot_of
+from kubestow.solver.backends import cpsat
 from kubestow.solver.bounds.pool_relaxation import PoolRelaxation
-from kubestow.solver.deadline import NEVER
+from kubestow.solver.deadline import NEVER, use_clock
 from kubestow.solver.lns.neighbourhoods import Neighbourhoods
+from kubestow.solver.local import search as descent
+from kubestow.solver.local.building import build_layout
+from kubestow.solver.local.decoding import decode
+from kubestow.solver.local.filtering import Filters
 from kubestow.solver.local.items import Spread
 from kubestow.solver.search.local_search import LocalSearch
 from kubestow.solver.search.tier_search import Search
@@ -87,3 +97,61 @@ def test_a_gang_that_no_domain_can_hold_is_bounded_by_zero():
     gang = group("g", key("zone"), gang=3), pod("train").req(cpu="4").member("g").times(3)
     state = state_of(*(node(f"n{k}", zone=str(k // 2)) for k in range(6)), *gang)
     assert PoolRelaxation(state.problem).bound("scheduled[priority=0]", [], NEVER) == 0
+
+
+def test_pods_that_are_checked_by_the_filters_still_move():
+    problem = state_of(*(node(f"n{k}") for k in range(6)), pod("writer").disk("data").times(8)).problem
+    layout, filters = build_layout(problem, ["scheduled[priority=0]", "fallback"]), Filters(problem)
+    for item in layout.items:
+        item.join(filters)
+    descent.Descent(layout, 2, [0] * 6, Random(0)).run(200, NEVER)
+    assert [len(pods) for pods in layout.pods] == [1] * 6
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="blocks need fork")
+def test_merged_blocks_lower_the_cost_and_pass_the_filters(monkeypatch):
+    problem = build_problem(build_cluster(snapshot_of(deployments(30, 1, demand=1.2))))
+    state, gains, merge = Search(problem, OPTIONS).state, [], descent.search_blocks
+    names = list(state.incumbent.valuation.by_name())
+    search = descent.Descent(build_layout(problem, names), len(names), [0] * 30, Random(0))
+    search.layout.restore([item.home for item in search.layout.items])
+
+    def noted(layout, *given, **more):
+        before, moves = layout.cost, merge(layout, *given, **more)
+        gains.append(before - layout.cost)
+        search.stopped = len(gains) == 4
+        return moves
+
+    monkeypatch.setattr(descent, "block_count", lambda *_: 2)
+    monkeypatch.setattr(descent, "search_blocks", noted)
+    ticks = itertools.count()
+    with use_clock(lambda: next(ticks) / 50):
+        search.run(10_000, NEVER)
+    assert min(gains) >= 0 < max(gains)
+    assert decode(problem, search.layout, Filters(problem), state.incumbent.best).outcome()
+
+
+def test_the_gang_relaxation_counts_whole_gangs_in_each_zone():
+    gangs = [
+        each
+        for name in "abc"
+        for each in (group(name, key("zone"), gang=2), pod(name).req(cpu="4").member(name).times(2))
+    ]
+    state = state_of(*(node(f"n{k}", zone=str(k // 3)) for k in range(6)), *gangs)
+    assert state.pools.bound("scheduled[priority=0]", [], NEVER) == 6
+    assert state.gangs.bound("scheduled[priority=0]", [], NEVER) == 4
+
+
+def test_refining_domains_sees_that_a_zonal_gang_takes_the_only_large_node():
+    nodes = node("large", cpu="4", zone="a"), *(node(f"small{k}", cpu="2", zone=str(k)) for k in range(2))
+    zonal = group("zonal", key("zone"), gang=2), pod("zonal").req(cpu="2").member("zonal").times(2)
+    free = group("free", gang=1), pod("free").req(cpu="4").member("free")
+    master = domain_masters(state_of(*nodes, *zonal, *free).problem)[0]()
+    master.model.maximize(master.grouped[0].expression())
+
+    def bound():
+        return cpsat.solve(cpsat.new_solver(OPTIONS, 600), master.model, if_infeasible="proof").bound
+
+    assert bound() == 3
+    master.refine()
+    assert bound() == 2
