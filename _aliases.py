@@ -32,6 +32,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.study": "studies.batch",
     "solver.model.sparse_rows": "solver.backends.sparse_rows",
     "solver.bounds.boxstep": "solver.colgen.master",
+    "solver.patterns": "solver.colgen",
     "solver.patterns.restricted_master": "solver.colgen.master",
     "solver.columns.master": "solver.colgen.master",
     "solver.patterns.enumeration": "solver.packing.enumeration",

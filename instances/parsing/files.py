@@ -61,6 +61,8 @@ def _contents(
     """Yield the file itself, or the members of an archive."""
     if not (size and stream.seekable() and is_archive(stream)):
         content = _read(stream, name, size, watch)
+        if size:  # a file, which would otherwise stay open if the caller raises
+            stream.close()
         stream = io.BytesIO(content)
         if not is_archive(stream):
             yield name, unpack(name, content)

@@ -13,7 +13,7 @@ import numpy as np
 
 from ...framework.measures.composite_rules import joint_domains
 from ...framework.rules.groups import group_of
-from ..colgen.blocks import LINKING, BlockProgram
+from .block_program import LINKING, BlockProgram
 from .capacities import capacities_of
 from .integer_program import Row
 from .pool_relaxation import PoolRelaxation

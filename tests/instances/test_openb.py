@@ -270,5 +270,5 @@ class TestTheTraceItself:
 def test_a_sample_without_gpus_is_not_an_incomplete_dump():
     arguments = ["solve", "--format", "openb", str(NODES), str(PODS), "--format-options", "nodes=1"]
     result = CliRunner().invoke(main, arguments)
-    assert "1 of 4 pods scheduled" in result.stdout
+    assert "1 of 4 pods scheduled" in " ".join(result.stdout.split())
     assert "kubectl" not in result.stderr

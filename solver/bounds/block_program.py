@@ -15,16 +15,16 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ..backends import cpsat
+from ..colgen.master import MasterSolution, RestrictedMaster, generate_columns
+from ..colgen.pricing import Pricer
 from ..work import thread_pool
-from .master import MasterSolution, RestrictedMaster, generate_columns
-from .pricing import Pricer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ..backends.sparse_rows import Ints
-    from ..bounds.integer_program import IntegerProgram, Row
     from ..deadline import Deadline
+    from .integer_program import IntegerProgram, Row
 
 LINKING: Final = -1
 """The block of a variable that belongs to the master."""
