@@ -50,6 +50,7 @@ def test_pods_outside_the_queue_count_as_left(run, spec, reason):
     text = run().stdout
     assert "2 nodes for 4: 4 waiting pods placed, 1 left" in text
     assert f"no node is bought for pods {reason}: default/extra" in text
+    assert json.loads(run("--consolidate", "-o", "json").stdout)["waiting"] == ["default/extra"]
 
 
 def test_the_document_has_tiers_with_bounds(run):

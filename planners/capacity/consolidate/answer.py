@@ -89,7 +89,9 @@ def consolidate(
     )
     plan = _plan(ask, best, found.bounds, watch)
     placed = {binding.pod for binding in plan.bindings}
-    names = at.round.cluster.node_names
+    cluster, given = at.round.cluster, {pod.key for pod in snapshot.pods}
+    unqueued = given.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
+    names = cluster.node_names
     return Consolidation(
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
@@ -97,7 +99,7 @@ def consolidate(
         priced=len(ask.owned),
         optimal=plan,
         heuristic=_plan(ask, found.heuristic, None, watch),
-        waiting=tuple(sorted(pod for pod in ask.market.waiting if pod not in placed)),
+        waiting=tuple(sorted(pod for pod in {*ask.market.waiting, *unqueued} if pod not in placed)),
         unmovable=tuple(
             Unmovable(
                 pod=at.round.cluster.pods[i].key,
