@@ -192,7 +192,6 @@ MOVED: Final[dict[str, str]] = {
     "solver.afar": "solver.search.domain_relaxation",
     "solver.allocated": "solver.plans.device_allocations",
     "solver.baseline": "solver.plans.greedy_baseline",
-    "solver.bounding": "solver.search.tier_bounds",
     "solver.dask_engine": "solver.decomposition.dask_engine",
     "solver.decode": "solver.ordering.decoding",
     "solver.device_seats": "solver.plans.device_topology",
