@@ -6,10 +6,11 @@ from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
 
-from .contest import columns, contest, present, raw
+from .contest import HEADINGS, RIVALS, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
+NOT_RUN = {"none better", *(HEADINGS[rival] for rival in RIVALS)}
 
 
 def _object(kind: str, name: str, **spec: Any) -> dict[str, Any]:
@@ -79,7 +80,7 @@ those also a rack for each slice of four pods.""",
             Column("sliced", "{sliced:.0%}"),
             Column("pending pods", "{pending:,}"),
             Column("time, s", "{seconds:g}"),
-            *columns(),
+            *(column for column in columns() if column.heading not in NOT_RUN),
         ),
     )
 )
