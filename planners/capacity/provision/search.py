@@ -41,6 +41,8 @@ _SHARE_OF_SUMS: Final = 0.15
 _SPARE_NODES: Final = 96
 # The least time for a bound or for local search.
 _LEAST_SECONDS: Final = 0.5
+# Seconds per round up to which every expander is compared, whatever the time limit.
+_QUICK_TRIAL: Final = 2.0
 
 
 @dataclass
@@ -103,7 +105,11 @@ class _Search:
         samples = sample(market)
         problem = samples.problem
         market.expect_only(problem.cluster.pods[i].key for pods in samples.placeable for i in pods)
-        orders = {expander: self._order(samples, expander) for expander in EXPANDERS}
+        orders = {}
+        for expander in EXPANDERS:
+            orders[expander] = self._order(samples, expander)
+            if self._trial_seconds > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * self._until.remaining):
+                break
         self._until = self._until.reserving(self._trial_seconds / 2)  # for writing the answer
         found = self._found = Found(min(orders.values(), key=lambda trial: trial.worth), heuristics=orders)
         try:
@@ -115,7 +121,7 @@ class _Search:
         return found
 
     def _order(self, samples: Sample, expander: Expander) -> Trial:
-        """Schedule the pods greedily on what an autoscaler orders. This baseline ignores the time limit."""
+        """Schedule the pods greedily on what an autoscaler orders."""
         self._begin(f"autoscaler scale-up ({expander})")
         counts = Estimator(self._market, samples, self._least, self._budget).order(expander)
         start = monotonic()
@@ -134,7 +140,7 @@ class _Search:
         useful = {k for kind in kinds for k in kind.offers}
         spares = tuple(n if k in useful else 0 for k, n in enumerate(most))
         self._set_bounds(relaxed.bounds)
-        if found.bounds != self._values() and not self._until.expired:
+        if found.bounds != self._values() and self._until.remaining > self._trial_seconds:
             self._extend(self._pack(start, spares, floor=relaxed.bounds.get(PRICE, 0)), spares)
         # Unused spare nodes count as empty spread domains, which can mislead local search.
         if (

@@ -283,10 +283,12 @@ def test_counters_know_anti_affinity(monkeypatch):
     assert orders(market, None, "price", monkeypatch) == ((3, 0), (3, 0))
 
 
-def test_the_autoscaler_comparison_needs_no_time():
+@pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
+def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
+    monkeypatch.setattr(search_module, "_QUICK_TRIAL", quick)
     market = Market(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, changed_by)
     found = search(market, None, Deadline.after(0), lambda words: None)
-    assert [trial.placed for trial in found.heuristics.values()] == [(104,), (104,)]
+    assert [trial.placed for trial in found.heuristics.values()] == [(104,)] * compared
 
 
 def test_local_search_exchanges_nodes_for_cheaper_ones():
