@@ -47,6 +47,7 @@ class NodeSelection:
     ) -> None:
         self.placement, self._kept = placement, kept
         self._prices, self._within_limits = prices, within_limits
+        self._displacements = 0
         self._residents = np.bincount(placement.origin[placement.origin != OUT], minlength=len(kept))
         cluster, classes = placement.problem.cluster, placement.problem.classes
         keys = {rule.topology_key for cls in classes for rule in hard_constraints(cluster, cls.pod)} - {
@@ -116,11 +117,18 @@ class NodeSelection:
         self._return_pods(deadline)
 
     def _repair(self, patience: int, deadline: Deadline, *, displace: bool) -> bool:
-        """Remove the overload without further moves if possible, and otherwise with them if allowed."""
+        """Remove the overload without further moves if possible, and otherwise with them if allowed.
+
+        The first attempt gets shorter each time that only the second succeeds.
+        """
         at = self.placement
-        return at.repair(patience, deadline) or (
-            displace and self._residents.any().item() and at.repair(patience, deadline, displace=True)
-        )
+        if not (displace and self._residents.any()):
+            return at.repair(patience, deadline)
+        if at.repair(2 + patience * 8 // (8 + self._displacements), deadline):
+            return True
+        repaired = at.repair(patience, deadline, displace=True)
+        self._displacements += repaired
+        return repaired
 
     def _open_for(self, p: int, remaining: Floats) -> bool:
         """Put a pending pod on the closed node that holds the remaining demand at the lowest price."""

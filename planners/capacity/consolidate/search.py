@@ -118,9 +118,10 @@ class Search:
         start = monotonic()
         nothing = self._plain(BoughtRound(self._ask, least, self._watch), ())
         setup = monotonic() - start
-        self._until = self._until.reserving(min(2 * setup, self._until.remaining / 4))  # for the answer
+        self._until = self._until.reserving(min(4 * setup, self._until.remaining / 4))  # for the answer
         at = nothing.at if ordered == least else BoughtRound(self._ask, ordered, self._watch)
-        at, moves = one_by_one(self._ask, at, self._watch, self._until.fraction(_SHARE_OF_HEURISTIC))
+        replacing = self._until.fraction(_SHARE_OF_HEURISTIC).reserving(setup)
+        at, moves = one_by_one(self._ask, at, self._watch, replacing)
         heuristic = self._plain(at, moves)
         found = Found(min(nothing, heuristic, key=lambda tried: tried.costs), heuristic)
         built = {least: nothing.at, at.counts: at}
@@ -258,9 +259,10 @@ class Search:
 
     def _sharpened(self, found: Found, bounds: dict[str, int]) -> dict[str, int]:
         """Return bounds of all plans from those of a model, and by sums."""
-        known = combined(found.best.tiers, bounds)
-        if self._floor is None or not self._full(found):
-            return known
         market = self._ask.market
-        placed = {tiers.scheduled(level): n for level, n in zip(market.levels, market.most, strict=True)}
-        return {**placed, **known, tiers.PRICE: max(self._floor, known.get(tiers.PRICE, self._floor))}
+        known = {tier.name: 0 for tier in found.best.tiers if tier.sense == "min"}
+        known.update(zip(map(tiers.scheduled, market.levels), market.most, strict=True))
+        known |= combined(found.best.tiers, bounds)
+        if self._floor is not None and self._full(found):
+            known[tiers.PRICE] = max(self._floor, known[tiers.PRICE])
+        return known

@@ -42,7 +42,9 @@ class FreeingSearch:
         position = {old: p for p, old in self._original.items()}
         limits = [(dict.fromkeys(job.pods, 1), job.retries) for job in self._mobility.retry_limits]
         limits += [(dict(quota.growth), quota.free) for quota in self._mobility.rules.allowances.quotas]
-        self._limits = [([position[i] for i in each], list(each.values()), most) for each, most in limits]
+        entries = [(k, position[i], n) for k, (each, _) in enumerate(limits) for i, n in each.items()]
+        self._charges = np.array(entries, dtype=np.int64).reshape(-1, 3).T
+        self._allowances = np.array([most for _, most in limits])
         prices = self._mobility.prices
         if prices is None or self._mobility.goal == "pack":
             prices = np.ones_like(at.open, dtype=np.int64)
@@ -93,10 +95,13 @@ class FreeingSearch:
 
     def _within_limits(self) -> bool:
         moved, closed = self._at.moved, ~self._at.open
+        limits, pods, amounts = self._charges
+        used = np.zeros(len(self._allowances), dtype=np.int64)
+        np.add.at(used, limits, moved[pods] * amounts)
         return (
             int(moved.sum()) <= self._mobility.limit
             and all(closed[list(nodes)].sum() <= most for nodes, most in self._mobility.floors)
-            and all(moved[pods] @ amounts <= most for pods, amounts, most in self._limits)
+            and bool((used <= self._allowances).all())
         )
 
     def plan(self, until: Deadline) -> list[Move]:

@@ -103,18 +103,18 @@ class MoveSearch:
         if state.deadline.expired:
             return
         until = state.deadline if state.too_large else state.deadline.fraction(_LOCAL_SHARE)
-        search = FreeingSearch(problem, state.sums, state.options.seed, until.fraction(0.3))
+        search = FreeingSearch(problem, state.sums, state.options.seed, until.fraction(0.5))
         selection, patience = search.selection, _PATIENCE_PER_NODE * problem.cluster.n_nodes
         selection.improve(patience // 8, until.fraction(0.2))
         while True:
             start, offered = monotonic(), selection.cost
             state.offer(*outcome_of(problem, search.plan(state.deadline)))
+            rest = until.reserving(1.5 * (monotonic() - start))  # for the next plan
             self._bound_tiers()
             if all(
                 state.closed(t.name) for t in state.incumbent.valuation.tiers if t.name in state.sums.goals
             ):
                 return
-            rest = until.reserving(2 * (monotonic() - start))  # for the next plan
             if rest.expired:
                 return
             selection.improve(patience, rest.fraction(0.3))

@@ -35,6 +35,7 @@ from ....solver.bounds.sums import Sums
 from ....solver.plans.topology import HOSTNAME
 from ...packing.exclusion import exclusive_classes
 from .evenness import least_squares
+from .spread_floors import spread_floors
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -79,6 +80,7 @@ class MoveSums(Sums):
         self._pending, self._copies = pending, np.ones(problem.cluster.n_nodes, dtype=object)
         for node, count in (copies or {}).items():
             self._copies[node] = count
+        self._certain = ~np.isin(np.arange(len(self._copies)), list(copies or ()))
         self.model = cp_model.CpModel()
         self.goals: dict[str, Goal] = {}
         self.free: dict[int, cp_model.IntVar] = {}
@@ -245,6 +247,7 @@ class MoveSums(Sums):
     def _loads(self, *, within_domains: bool) -> Iterator[tuple[Bools, Ints]]:
         """Yield the nodes that some pods can end on, and the least that these pods take; (R + 1,)."""
         problem, cluster = self._problem, self._problem.cluster
+        floors = {} if within_domains else spread_floors(problem, self._certain)
         for cls in problem.classes:
             victims, inside = leavers_of(problem).get(cls.index, ()), cls.mask.copy()
             inside[[v.node for v in victims]] = True
@@ -255,6 +258,11 @@ class MoveSums(Sums):
                     inside if ids is None else inside & (ids == ids[v.node]),
                     self._least(cls, v.usage) * v.size,
                 )
+            if cls.index in floors:
+                least = np.min([self._least(cls, v.usage) for v in victims], axis=0)
+                for domain, count in floors[cls.index]:
+                    yield inside & domain, least * count
+                    yield inside, -least * count  # counted above
             if self._pending and cls.mask.any():
                 yield inside, self._least(cls, cls.request) * waiting(problem, cls)
 

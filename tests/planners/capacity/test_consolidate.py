@@ -214,7 +214,7 @@ def test_out_of_time_the_answer_is_no_worse_than_the_heuristic_nor_than_what_sta
     found = consolidate(cluster(*objects), groups(SMALL, LARGE), changed_by, options=limits)
     assert costs_of(found.optimal) <= costs_of(found.heuristic)
     assert found.optimal.price <= found.price_now
-    assert all(tier.bound is None or tier.proven for tier in found.optimal.tiers)
+    assert all(tier.bound == 0 or tier.proven for tier in found.optimal.tiers)
 
 
 def test_one_node_at_a_time_replaces_a_node_by_one_cheaper_node():
@@ -285,5 +285,6 @@ def test_without_the_model_sums_bound_the_price(seed, monkeypatch):
     best = best_costs(snapshot, catalogue)
     assert best <= costs_of(found.optimal) <= costs_of(found.heuristic)
     [price] = [tier for tier in found.optimal.tiers if tier.name == "price"]
+    assert all(tier.bound is not None for tier in found.optimal.tiers)
     if not found.waiting:
         assert 0 <= round(price.bound * MILLION) <= best[-3]

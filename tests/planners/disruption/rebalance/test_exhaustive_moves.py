@@ -1,7 +1,10 @@
 """The best moves of tiny rounds are those of an exhaustive search, and so is every point of the front."""
 
+from random import Random
+
 import pytest
 from ortools.sat.python import cp_model
+from support.builders import cluster, node, pod
 from support.move_rounds import moves_round
 from support.oracle.exhaustive_moves import best_moves
 from support.sweeps import few_or_all
@@ -114,3 +117,22 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
             told.append(tier.name)
         held.append((tier.name, tier.value))
     assert told
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(8, 150)))
+def test_spread_floors_exclude_no_plan(seed):
+    random = Random(seed)
+    nodes = [
+        node(f"n{n}", zone=zone, cpu=random.choice("46"))
+        for n, zone in enumerate(random.choice(["aab", "abc"]))
+    ]
+    plain = pod("p").label(app="x").owned().req(cpu="1")
+    spread = plain.spread("zone", select={"app": "x"}, max_skew=random.choice([1, 1, 2]))
+    pods = [
+        random.choice([plain, *[spread] * 5]).named(f"p{k}").on(f"n{random.randrange(3)}")
+        for k in range(random.randint(3, 4))
+    ]
+    snapshot, wishes = cluster(*nodes, *pods), MoveWishes(goal="free-nodes")
+    found = move_round(snapshot, wishes)
+    sums = MoveSums(build_problem(found.cluster, mobility=found.mobility))
+    assert sums.bound("freeNodes", (), cp_model.CpSolver()) >= -exhaustive(snapshot, wishes)[0]

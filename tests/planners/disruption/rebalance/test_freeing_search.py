@@ -59,6 +59,13 @@ def test_the_bound_counts_whole_pods():
     assert search(loaded(*"666666")) == (0, 0, 0)
 
 
+@pytest.mark.parametrize("skew, free", [(1, 2), (3, 3)])
+def test_the_bound_keeps_spread_pods_in_their_zones(skew, free):
+    web = pod("web").label(app="x").owned().req(cpu="1").spread("zone", select={"app": "x"}, max_skew=skew)
+    nodes = [node(f"n{n}", zone=zone, cpu="10") for n, zone in enumerate("aabb")]
+    assert search(cluster(*nodes, *(web.named(f"p{n}").on(f"n{n}") for n in range(4))))[2] == free
+
+
 def test_the_bound_counts_anti_affinity():
     apart = pod("p").label(app="x").anti("hostname", {"app": "x"})
     assert search(loaded(*"111", template=apart)) == (0, 0, 0)

@@ -1,0 +1,48 @@
+"""The running pods that topology spread keeps in each domain, for the aggregate relaxation.
+
+With at most T matching pods in D domains, a binding sees a minimum of at most (T − 1) // D. So no domain
+grows beyond that plus maxSkew, and each must hold the pods that the others cannot.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....encoders.moves import leavers_of
+from ....encoders.topology_spread import spread_groups
+from ....framework.rules.spread import hard_constraints
+from ....framework.vocabulary import names
+from ....solver.plans.topology import HOSTNAME
+
+if TYPE_CHECKING:
+    from ....encoders.problem import Problem
+    from ....framework.vocabulary.arrays import Bools
+
+
+def spread_floors(problem: Problem, certain: Bools) -> dict[int, list[tuple[Bools, int]]]:
+    """Return, by class, disjoint node sets with the fewest running pods or replacements that end there.
+
+    Nodes that are not `certain` may be absent, or exist many times.
+    """
+    floors, leavers = dict[int, list[tuple["Bools", int]]](), leavers_of(problem)
+    for group in spread_groups(problem, hard_constraints):
+        matching, ids = group.matching, np.where(group.eligible, group.domain_of, -1)
+        domains = len(np.unique(ids[certain & (ids >= 0)]))
+        if group.constraint.topology_key == HOSTNAME or not domains or matching.fixed[~certain].any():
+            continue
+        counted = {v.index for v in matching.victims}
+        replaced = {v.index for cls in matching.classes for v in leavers.get(cls.index, ())}
+        total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
+        total += sum(problem.victims[v].size for v in counted - replaced)
+        ceiling = (total - 1) // domains + group.constraint.max_skew
+        for cls in problem.asking(names.POD_TOPOLOGY_SPREAD, group.counted_carriers):
+            victims = leavers.get(cls.index, ())
+            homes = ids[[v.node for v in victims if v.index in counted and ids[v.node] >= 0 for _ in v.pods]]
+            if not (cls.mask & (ids < 0) & (group.domain_of >= 0)).any():
+                most = {d: max(ceiling, int((homes == d).sum())) for d in group.domains}
+                spare = sum(most.values()) - len(homes)
+                if found := [(ids == d, n - spare) for d, n in most.items() if n > spare]:
+                    floors[cls.index] = found
+    return floors
