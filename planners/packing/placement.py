@@ -20,6 +20,7 @@ from ...solver.local.construction import usable_capacity_lost
 from ...solver.local.coupling import rules_by_pod
 from ...solver.local.items import OUT, Item, Region
 from ...solver.local.layout import BitField, Layout
+from ...solver.local.ties import affinity_ties
 from ...solver.work import MOVE, charge
 
 if TYPE_CHECKING:
@@ -83,6 +84,10 @@ class Placement:
                 for p in (position[problem.mobility.successors[pod]] for pod in v.pods):
                     self.origin[p], self._staying[p] = v.node, item(v.pod)
                     self._usage[:, p] = capacities.release[v.index]
+        else:
+            for tie, pods in affinity_ties(problem):
+                for pod in pods & position.keys():
+                    self._arriving[position[pod]].join(tie)
         items = [*self._arriving, *self._staying.values()]
         self._layout = Layout(items, [0] * len(self.open), [0.0] * len(self.open), 0, BitField(0, 0, 1))
         self.node, self.capacity = self.origin.copy(), self.free.copy()
@@ -201,9 +206,9 @@ class Placement:
 
 
 def _allowed(problem: Problem, cls: PodClass) -> Bools:
-    """Return the nodes of a class, within the domains that satisfy its pod affinity now, if any do."""
+    """Return the nodes of a class; if pods move, within any domains that satisfy its pod affinity now."""
     cluster, mask = problem.cluster, usable_nodes(problem, cls)
-    terms = required_affinity(cluster, cls.pod)
+    terms = () if problem.mobility is None else required_affinity(cluster, cls.pod)
     for term in terms:
         domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)
         if matcher is not None and (matches := problem.state.tally(matcher, domains.bins)).any():

@@ -13,7 +13,7 @@ from ...solver.plans.topology import HOSTNAME
 from ...solver.work import MOVE, charge
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ...framework.vocabulary.arrays import Bools, Ints
     from ...solver.bounds.safe_bounds import Floats
@@ -29,6 +29,8 @@ _CONSTRUCTION_PATIENCE: Final = 200
 _WITHIN_DOMAIN: Final = 0.9
 # Node sets whose total capacity is checked before an exchange is tried.
 _MOST_SETS: Final = 40
+# Open nodes on which other pods are asked to make way for one pod.
+_CROWDED_NODES: Final = 32
 
 
 class NodeSelection:
@@ -65,20 +67,26 @@ class NodeSelection:
         """The open nodes that need not stay open."""
         return self.placement.open & ~self._kept
 
-    def construct(self, deadline: Deadline) -> None:
-        """Place the pending pods and the pods of closed nodes, opening a node for each that does not fit."""
+    def construct(self, deadline: Deadline, last: Sequence[int] = ()) -> None:
+        """Place the pending pods and the pods of closed nodes, opening a node for each that does not fit.
+
+        The pods in `last` come after the others of their priority, the smallest first.
+        """
         before = len(self.placement.node) + 1
         while before > (pending := int((self.placement.node == OUT).sum())):  # one pod may unblock another
             before = pending
-            self._insert_all(deadline)
+            self._insert_all(deadline, last)
         self._return_pods(deadline)
 
-    def _insert_all(self, deadline: Deadline) -> None:
+    def _insert_all(self, deadline: Deadline, last: Sequence[int]) -> None:
         at, problem = self.placement, self.placement.problem
         pods = np.flatnonzero(((at.node == OUT) | ~at.open[at.node]) & ~at.pinned)
         spreads = np.array([bool(hard_constraints(problem.cluster, c.pod)) for c in problem.classes])
         priority = np.array([c.priority for c in problem.classes])[at.kind] * (at.origin == OUT)
-        order = np.lexsort((-at.size[pods], ~spreads[at.kind[pods]], -priority[pods], at.origin[pods] != OUT))
+        delay = np.isin(pods, last) * at.size[pods]
+        order = np.lexsort(
+            (-at.size[pods], ~spreads[at.kind[pods]], delay, -priority[pods], at.origin[pods] != OUT)
+        )
         remaining, rejected = at.demand[:, pods].sum(axis=1), set[int]()
         for p in pods[order].tolist():
             node = at.node[p]
@@ -91,7 +99,7 @@ class NodeSelection:
                 at.undo()
                 if node != OUT:
                     at.open[node] = True
-                elif not self._open_for(p, remaining):
+                elif not (self._open_for(p, remaining) or self._make_way(p, remaining, deadline)):
                     rejected.add(at.kind[p])
             remaining -= at.demand[:, p]
 
@@ -142,6 +150,29 @@ class NodeSelection:
             if self._within_limits() and at.assign({p: node}):
                 return True
             at.open[node] = False
+        return False
+
+    def _make_way(self, p: int, remaining: Floats, deadline: Deadline) -> bool:
+        """Put a pod that no closed node takes on an open one, and open nodes for the pods in its way."""
+        at, was_open = self.placement, self.placement.open.copy()
+        movable = (at.origin == OUT) & ~at.pinned & at.allowed[:, ~at.open].any(axis=1).take(at.kind)
+        nodes = np.flatnonzero(at.open & at.allowed[at.kind[p]])
+        for node in at.admitting(p, nodes.tolist(), _CROWDED_NODES):
+            others = np.flatnonzero(movable & (at.node == node))
+            enough = (at.free[:, node] + at.demand[:, others].sum(axis=1) >= at.demand[:, p]).all()
+            if enough and at.assign({p: node}):
+                for other in others[np.argsort(-at.size[others])].tolist():
+                    if at.free[:, node].min() < 0:
+                        fitting = (at.free >= at.demand[:, [other]]).all(axis=0) & at.allowed[at.kind[other]]
+                        targets = at.admitting(other, np.flatnonzero(at.open & fitting).tolist(), 1)
+                        if not (targets and at.assign({other: targets[0]})):
+                            self._open_for(other, remaining)
+                if at.free[:, node].min() >= 0 and self._within_limits():
+                    return True
+                at.undo()
+                at.open[:] = was_open
+                if deadline.expired:
+                    break
         return False
 
     def _return_pods(self, deadline: Deadline) -> None:

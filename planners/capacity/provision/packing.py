@@ -17,7 +17,7 @@ from ...packing.placement import Placement
 from ...packing.selection import NodeSelection
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from ....encoders.problem import Problem
     from ....framework.vocabulary.arrays import Bools
@@ -33,6 +33,7 @@ def pack(
     fixed: Mapping[str, str] | None,
     seconds: float,
     floor: int = 0,
+    last: Collection[str] = (),
 ) -> tuple[Counts, dict[str, str]]:
     """Return a purchase and the node of each pod that it holds.
 
@@ -44,6 +45,8 @@ def pack(
         Placements on the `start` nodes to keep. The other pods then go to additional nodes only.
     floor : int
         The price at which the search stops.
+    last : collection of str
+        Pods that are not expected to fit.
     """
     bought = market.stripped(supply)
     problem = build_problem(cluster := market.cluster_of(bought))
@@ -54,12 +57,15 @@ def pack(
         nodes = [cluster.node_index[name] for name in names]
         offer_of[nodes], at.open[nodes[start[k] :]] = k, False
     kept, keys = offer_of < 0, [cluster.pods[i].key for i in at.pods]
-    pinned = _place_gangs(problem, at.open) if fixed is None else fixed
+    rules = MoveRules(cluster, {})
+    pinned = _place_gangs(problem, rules, at.open) if fixed is None else fixed
     at.assign(
         {p: cluster.node_index[pinned[key]] for p, key in enumerate(keys) if key in pinned}, check=False
     )
     np.maximum(at.free, 0, out=at.free)
     at.pinned = at.node != OUT
+    if fixed is None:
+        at.pinned[at.pinned] = [_is_tied(rules, pod) for pod in at.pods[at.pinned].tolist()]
     kept[at.node[at.pinned]] = True
     if fixed is not None:
         at.allowed &= ~at.open
@@ -70,7 +76,7 @@ def pack(
     prices = np.array([*(offer.price for offer in market.catalogue.offers), 0])[offer_of]
     selection = NodeSelection(at, prices, kept, lambda: limits.permit(counts()))
     until = Deadline.after(seconds)
-    selection.construct(until.fraction(0.5))
+    selection.construct(until.fraction(0.5), [p for p, key in enumerate(keys) if key in last])
     selection.improve(min(sum(supply), len(keys)), until, floor=floor)
     renamed: dict[str, str] = {}  # the open nodes of an offer become its first nodes
     for old, new in zip(bought.nodes, market.names(counts()), strict=True):
@@ -79,9 +85,15 @@ def pack(
     return counts(), {key: targets[node] for key, node in zip(keys, at.node, strict=True) if node != OUT}
 
 
-def _place_gangs(problem: Problem, within: Bools) -> dict[str, str]:
+def _is_tied(rules: MoveRules, pod: int) -> bool:
+    """Whether a pod's node may depend on the nodes of its group."""
+    spec = rules.cluster.pods[pod].pod.spec
+    return bool(spec.volumes or spec.resource_claims) or any(g.topology_keys for g in rules.groups_of(pod))
+
+
+def _place_gangs(problem: Problem, rules: MoveRules, within: Bools) -> dict[str, str]:
     """Place pod groups through the filters, by priority and size; local search does not know their rules."""
-    cluster, rules = problem.cluster, MoveRules(problem.cluster, {})
+    cluster = problem.cluster
     members, sizes = [i for i in cluster.pending if i in rules.cohort], Counter(rules.cohort.values())
     members.sort(key=lambda i: (-cluster.pods[i].priority, -sizes[rules.cohort[i]]))
     binds = place_replacements(

@@ -93,6 +93,7 @@ class _Search:
         self._least = least_of(market, budget)
         self._limits = Limits(market.catalogue, budget)
         self._trial_seconds = 0.0
+        self._left_out: set[str] = set()
 
     def run(self) -> Found:
         """Search until the best purchase is proven, or time is up."""
@@ -137,6 +138,7 @@ class _Search:
         relaxed = sums.bounds(found.best.placed, self._bound_deadline())
         self._stop_if(interrupted=relaxed.interrupted)
         start = sums.purchase(relaxed, self._least, self._limits)
+        self._left_out = {samples.problem.cluster.pods[i].key for i in sums.left_out(relaxed)}
         useful = {k for kind in kinds for k in kind.offers}
         spares = tuple(n if k in useful else 0 for k, n in enumerate(most))
         self._set_bounds(relaxed.bounds)
@@ -198,7 +200,9 @@ class _Search:
         extra = max(2, _SPARE_NODES // len(start))
         supply = tuple(max(n, min(2 * n + extra, limit)) for n, limit in zip(start, most, strict=True))
         seconds = max(_SHARE_OF_PACKING * (self._until.remaining - 2.5 * self._trial_seconds), _LEAST_SECONDS)
-        return self._offer(*pack(self._market, self._limits, start, supply, fixed, seconds, floor))
+        return self._offer(
+            *pack(self._market, self._limits, start, supply, fixed, seconds, floor, self._left_out)
+        )
 
     def _extend(self, trial: Trial, most: Counts) -> None:
         """Add nodes for the pods that a plan leaves pending, and drop its empty nodes, while that helps."""

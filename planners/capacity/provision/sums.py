@@ -246,6 +246,15 @@ class Sums:
                 counts = limits.one_more(kind.offers, counts)
         return counts
 
+    def left_out(self, found: LexicographicResult) -> list[int]:
+        """Return the pods of the sample that a solution leaves pending."""
+        if (solution := found.solution) is None:
+            return []
+        counts = (
+            sum(solution[v.index] for v in self._placed(c).variables) for c in range(len(self._classes))
+        )
+        return [i for cls, n in zip(self._classes, counts, strict=True) for i in cls.pods[n:]]
+
     def _relaxed(self, until: Deadline) -> int | None:
         """Return the bound of the price by the linear relaxation."""
         rows = rows_of(self.model)

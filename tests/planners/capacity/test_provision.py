@@ -296,3 +296,25 @@ def test_local_search_exchanges_nodes_for_cheaper_ones():
     counts, nodes = pack(market, Limits(market.catalogue, None), (4, 0), (4, 2), None, 600)
     assert (counts, len(nodes)) == ((1, 1), 5)
     assert set(nodes.values()) == {name for names in market.names(counts) for name in names}
+
+
+def packed(objects, start, supply, **more):
+    market = Market(cluster(*objects), groups(SMALL), OPTIONS, changed_by)
+    return pack(market, Limits(market.catalogue, None), (start,), (supply,), None, 600, **more)[1]
+
+
+def test_local_search_keeps_pending_pods_with_their_affinity_partners():
+    pods = [ONE.named(f"db{k}").label(app=f"db{k}") for k in range(3)]
+    pods += [ONE.named(f"web{k}").affinity("hostname", {"app": f"db{k}"}) for k in range(3)]
+    nodes = packed(pods, 3, 6)
+    assert all(nodes[f"default/web{k}"] == nodes[f"default/db{k}"] for k in range(3))
+
+
+def test_a_pod_makes_way_for_one_that_no_offer_takes():
+    objects = [node("n", zone="z", cpu="1"), ONE.named("any").priority(9), ONE.named("tied").select(zone="z")]
+    nodes = packed(objects, 0, 1)
+    assert nodes["default/tied"] == "n" != nodes["default/any"]
+
+
+def test_pods_that_the_relaxation_leaves_out_come_last():
+    assert len(packed([pod("big").req(cpu="2"), ONE.times(2)], 1, 1, last={"default/big"})) == 2
