@@ -199,7 +199,9 @@ class _Search:
         self._begin("local search")
         extra = max(2, _SPARE_NODES // len(start))
         supply = tuple(max(n, min(2 * n + extra, limit)) for n, limit in zip(start, most, strict=True))
-        seconds = max(_SHARE_OF_PACKING * (self._until.remaining - 2.5 * self._trial_seconds), _LEAST_SECONDS)
+        left, trial = self._until.remaining, self._trial_seconds
+        # A construction that runs out of time buys far too much, so it may take as long as a round.
+        seconds = max(_SHARE_OF_PACKING * (left - 2.5 * trial), min(trial, left - trial), _LEAST_SECONDS)
         return self._offer(
             *pack(self._market, self._limits, start, supply, fixed, seconds, floor, self._left_out)
         )
