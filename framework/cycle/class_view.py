@@ -164,18 +164,19 @@ class ClassView:
             self._note(few, loads.answers(cls, state, few, lambda nodes: self._ask(cycle, state, nodes)))
             return
         nodes = np.arange(self._n_nodes, dtype=np.int64) if few is None else np.array(few, dtype=np.int64)
+        self.order[nodes] = _LAST
+        nodes = nodes[self._fixed_open[nodes]]
         passes, points = self._ask(cycle, state, nodes)
-        order = self._base[nodes] + points * self._n_nodes
-        self.order[nodes] = np.where(self._fixed_open[nodes] & passes, order, _LAST)
+        self.order[nodes] = np.where(passes, self._base[nodes] + points * self._n_nodes, _LAST)
 
     def _ask(self, cycle: "CycleState", state: "State", nodes: Ints) -> Answers:
-        """Ask the filters and scorers that look at nothing but the node and its pods."""
+        """Run the node-local filters, and score the nodes that pass."""
         passes = np.ones(len(nodes), dtype=np.bool_)
-        for plugin, data in _local_filters(cycle):
+        for plugin, data in _local_filters(cycle) if len(nodes) else ():
             passes &= plugin.judge(data, state, cycle.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
-        for scorer, data, weight in self._local:
-            points += scorer.score(data, state, cycle.pod, nodes) * weight
+        if len(passed := nodes[passes]):
+            points[passes] = sum(s.score(data, state, cycle.pod, passed) * w for s, data, w in self._local)
         return passes, points
 
     def _note(self, nodes: Iterable[int], answers: Iterable[Points]) -> None:

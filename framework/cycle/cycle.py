@@ -22,7 +22,7 @@ from ..vocabulary.message import NO_NODES, fit_error
 from ..vocabulary.status import Code, Status
 from .budget_ledger import Ledger
 from .filter_result import FilterResult
-from .preemption import Preemption, preempt, statuses_of
+from .preemption import Preemption, preempt
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -112,7 +112,7 @@ class Cycle:
         if self.error or self.result is None:
             return self.error  # nothing else is known about a pod without nodes or without scores
         pre_filter = self.result.pre_filter
-        statuses = () if pre_filter is not None else statuses_of(self.result, self.within)
+        statuses = () if pre_filter is not None else self.result.status_counts(self.within)
         post: list[str] = []
         if self.outcome == "unschedulable":
             post = [*self.post_filter]

@@ -1,5 +1,6 @@
 """The outcome of filtering one pod: a verdict for each node, and reasons only on demand."""
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -125,6 +126,24 @@ class FilterResult:
             return ""
         status = self.status(int(np.argmax(wrong)))
         return f'running "{status.plugin}" filter plugin: {status.message}'
+
+    def status_counts(self, within: NDArray[np.bool_] | None = None) -> Counter[Status]:
+        """Count the rejected nodes in `within` by status, asking about one node of each equivalent set."""
+        nodes = np.array(self.rejected(within), dtype=np.int64)
+        by = self._by[nodes]
+        keys = np.zeros_like(nodes)
+        for k, (plugin, data) in enumerate(self.cycle.entries if self.cycle.rejected is None else ()):
+            if (mine := by == k).any():
+                keys[mine] = plugin.reason_keys(data, self.state, nodes[mine])
+        apart = by == _OVERRIDDEN
+        if self._nominated_pods is not None:
+            apart |= self._nominated_pods.alone[nodes] | np.isin(nodes, self._nominated_pods.mixed)
+        keys = (np.where(apart, ~nodes, keys) * 256 + by) * 256 + self._verdicts[nodes]
+        _, first, sizes = np.unique(keys, return_index=True, return_counts=True)
+        counts: Counter[Status] = Counter()
+        for n, size in zip(nodes[first].tolist(), sizes.tolist(), strict=True):
+            counts[self.status(n)] += size
+        return counts
 
     def status(self, n: int) -> Status:
         """Return node n's status, with its reasons."""

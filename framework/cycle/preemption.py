@@ -8,6 +8,7 @@ Sources: kube-scheduler 1.34.1 framework/preemption/preemption.go,
 plugins/defaultpreemption/default_preemption.go; KEP-4664 for the guard.
 """
 
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -86,7 +87,9 @@ class Preemption:
             return f"preemption: {self.ineligible}"
         if self.limited:
             return f"preemption: {self.limited}"
-        return f"preemption: {fit_error(n_nodes, map(self._status, range(n_nodes)))}"
+        tried = {*self.failed, *(() if self.judged is None else np.flatnonzero(self.judged).tolist())}
+        statuses = Counter(map(self._status, tried)) + Counter({NOT_HELPFUL: n_nodes - len(tried)})
+        return f"preemption: {fit_error(n_nodes, statuses)}"
 
     def _status(self, n: int) -> Status:
         """Return why node n is no candidate."""

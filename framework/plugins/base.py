@@ -69,6 +69,9 @@ class FilterPlugin(Plugin):
     """
 
     in_turn: ClassVar[bool] = False
+    fixed_reasons: ClassVar[bool] = False
+    """Whether a verdict has the same messages on every node."""
+
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE)
 
     def pre_filter(self, state: "State", i: int) -> Any:
@@ -148,6 +151,10 @@ class FilterPlugin(Plugin):
     def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
         """Return the messages for this verdict on the fork's node."""
         raise NotImplementedError
+
+    def reason_keys(self, data: Any, state: "State", nodes: Ints) -> Ints:
+        """Return a key for each of some nodes; nodes with equal keys and verdicts have equal `reasons`."""
+        return np.zeros_like(nodes) if self.fixed_reasons else nodes
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Return details of what pod i lacks on the fork's node; the default adds nothing to `reasons`."""

@@ -100,6 +100,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
     """Filters by required terms, and scores the preferred terms of both incoming and existing pods."""
 
     name: ClassVar[str] = names.INTER_POD_AFFINITY
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (
         Code.SUCCESS,
         Code.UNRESOLVABLE,

@@ -37,6 +37,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
     """Rejects nodes outside the pod's required affinity; scores the preferred terms that a node matches."""
 
     name: ClassVar[str] = names.NODE_AFFINITY
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE, Code.UNRESOLVABLE)
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:

@@ -40,6 +40,7 @@ class NodePorts(LocalFilter):
     """Rejects nodes where a pod holds a host port that the pod wants."""
 
     name: ClassVar[str] = names.NODE_PORTS
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE)
 
     def is_settled(self, i: int) -> bool:

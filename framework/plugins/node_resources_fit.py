@@ -196,6 +196,14 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         lacking = [f"Insufficient {self.cluster.resources[r]}" for r, amount, free in short if amount > free]
         return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(lacking)
 
+    def reason_keys(self, data: Wanted, state: "State", nodes: Ints) -> Ints:
+        """Return the shortages of each node as a bit mask."""
+        if any(data.served) or len(data.rows) > 32:
+            return nodes
+        free = block(self.cluster.allocatable, data.at, nodes) - block(state.requested, data.at, nodes)
+        short = np.vstack((data.need > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
+        return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
+
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Tell every shortage in numbers."""
         cluster, n = self.cluster, fork.node

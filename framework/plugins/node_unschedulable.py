@@ -22,6 +22,7 @@ class NodeUnschedulable(StaticFilter):
     """Rejects a node with `spec.unschedulable`."""
 
     name: ClassVar[str] = names.NODE_UNSCHEDULABLE
+    fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts:
         """Judge every node."""

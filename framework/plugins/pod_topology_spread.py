@@ -155,6 +155,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
     """Filters by maxSkew, and prefers domains with fewer matching pods."""
 
     name: ClassVar[str] = names.POD_TOPOLOGY_SPREAD
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE, Code.UNSCHEDULABLE)
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:

@@ -29,6 +29,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
     def __init__(self, cluster: "Cluster", args: "PluginArgs") -> None:
         super().__init__(cluster, args)
         self._by_tolerations: dict[tuple[Toleration, ...], Verdicts] = {}
+        self._taint_sets: Ints | None = None
 
     def verdicts(self, i: int) -> Verdicts:
         """Judge every node."""
@@ -41,11 +42,19 @@ class TaintToleration(StaticFilter, ScorePlugin):
 
     def follow_taints(self, nodes: Ints) -> None:
         """Judge some nodes anew."""
-        cluster = self.cluster
+        cluster, self._taint_sets = self.cluster, None
         for tolerations, verdicts in self._by_tolerations.items():
             for n in nodes.tolist():
                 taint = first_untolerated(cluster.nodes[n].spec.taints, tolerations, cluster.gates)
                 verdicts[n] = taint is not None
+
+    def reason_keys(self, data: Verdicts, state: "State", nodes: Ints) -> Ints:
+        """Return a key for each distinct list of taints."""
+        if self._taint_sets is None:
+            first: dict[object, int] = {}
+            every = enumerate(self.cluster.nodes)
+            self._taint_sets = np.array([first.setdefault(node.spec.taints, n) for n, node in every])
+        return self._taint_sets[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Name the first taint that the pod does not tolerate."""

@@ -51,6 +51,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
     """Rejects nodes on which the pod's claims cannot be satisfied."""
 
     name: ClassVar[str] = names.VOLUME_BINDING
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, *[Code.UNRESOLVABLE] * ALL)
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:

@@ -54,6 +54,7 @@ class VolumeRestrictions(FilterPlugin):
     """Rejects nodes with a conflicting disk, and pods whose exclusive claim is in use."""
 
     name: ClassVar[str] = names.VOLUME_RESTRICTIONS
+    fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
     def is_settled(self, i: int) -> bool:

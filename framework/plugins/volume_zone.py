@@ -33,6 +33,7 @@ class VolumeZone(StaticFilter):
     """Rejects nodes outside the zones of the pod's bound volumes."""
 
     name: ClassVar[str] = names.VOLUME_ZONE
+    fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
         """Judge every node; skips a pod without zoned volumes, refuses one whose claim will get no volume."""

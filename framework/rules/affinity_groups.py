@@ -59,9 +59,15 @@ def groups_about(cluster: "Cluster", kind: Kind, i: int) -> tuple[TermGroup, ...
     if not groups:
         return ()
     info = cluster.pods[i]
+    near = cluster.memo(
+        ("groups in namespace", kind, info.namespace),
+        lambda: [
+            g for g in groups if info.namespace in g.term.listed or g.term.namespace_selector is not None
+        ],
+    )
     return cluster.memo(
         ("groups about", kind, info.label_cls),
-        lambda: tuple(g for g in groups if g.term.accepts(info.namespace, info.labels, cluster.namespaces)),
+        lambda: tuple(g for g in near if g.term.accepts(info.namespace, info.labels, cluster.namespaces)),
     )
 
 

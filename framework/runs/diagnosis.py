@@ -3,10 +3,11 @@
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from ..cycle.budget_ledger import Ledger
 from ..cycle.cycle import schedule_one
 from ..cycle.kinds import kind_of
-from ..cycle.preemption import statuses_of
 from ..cycle.runtime import framework_for
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group
@@ -96,7 +97,8 @@ def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reas
 def _spent(cluster: "Cluster", state: "State") -> Ledger:
     """Return the budgets after those that are gone have used them."""
     ledger = Ledger(cluster)
-    gone = [j for j in cluster.bound if state.node_of[j] < 0 and not cluster.pods[j].terminating]
+    bound = cluster.memo("bound pods", lambda: np.array(cluster.bound, dtype=np.int64))
+    gone = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
     ledger.pay(gone)
     ledger.count(gone)
     return ledger
@@ -122,7 +124,7 @@ def _words(framework: "Framework", state: "State", i: int, result: "FilterResult
         return Diagnosis(failed.message, (*blocked_by, failed.plugin))
     if len(result.feasible) and not result.error():
         # Some node would take the pod now: the round ended before it was its turn there.
-        text = fit_error(cluster.n_nodes, statuses_of(result))
+        text = fit_error(cluster.n_nodes, result.status_counts())
         return Diagnosis(f"{len(result.feasible)}{text[1:]}", blocked_by)
     cycle = schedule_one(framework, state, i, _spent(cluster, state))
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)

@@ -22,7 +22,7 @@ def fit_error(
     n_nodes : int
         All nodes of the cluster.
     statuses : iterable of Status
-        One for each rejected node; each reason of each is counted.  Entries are sorted as plain strings.
+        One for each rejected node, or a `Counter` of them. Entries are sorted as plain strings.
     pre_filter : Status, optional
         PreFilter's refusal; its message stands in place of the counts.
     post_filter : str
@@ -32,7 +32,10 @@ def fit_error(
     if pre_filter is not None:
         text += f" {pre_filter.message}."
     else:
-        counts = Counter(reason for status in statuses for reason in status.reasons)
+        counts: Counter[str] = Counter()
+        for status, nodes in Counter(statuses).items():
+            for reason in status.reasons:
+                counts[reason] += nodes
         if counts:
             text += " " + ", ".join(sorted(f"{count} {reason}" for reason, count in counts.items())) + "."
     return f"{text} {post_filter}" if post_filter else text
