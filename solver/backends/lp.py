@@ -84,7 +84,7 @@ class LinearProgram:
         for _ in range(2):
             try:
                 self._solver = self._solver or mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
-                result = self._solver.solve(params=limit)
+                result = self._solver.solve(params=limit, model_params=_sparse())
             except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails on a degenerate basis
                 self._solver = None
                 continue
@@ -118,7 +118,7 @@ def solve_rows(
     limit = _limited(seconds, len(rows.floor))
     model, solutions = _model(rows, cost), []
     with suppress(Exception):  # as in `LinearProgram.optimize`
-        result = mathopt.solve(model, kind, params=limit, interrupter=interrupter)
+        result = mathopt.solve(model, kind, params=limit, model_params=_sparse(), interrupter=interrupter)
         _charge(result, len(rows.floor), len(rows.low))
         solutions = result.solutions
     if not solutions:
@@ -146,6 +146,17 @@ def _limited(seconds: float, rows: int) -> mathopt.SolveParameters:
         iterations = min(seconds / work.PIVOT / max(rows, 1), 2**30)
         return mathopt.SolveParameters(iteration_limit=int(iterations), threads=1)
     return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
+
+
+def _sparse() -> mathopt.ModelSolveParameters:
+    """Ask for non-zero values only; converting a full result takes longer than solving."""
+    from ortools.math_opt.python import mathopt
+
+    return mathopt.ModelSolveParameters(
+        variable_values_filter=mathopt.VariableFilter(skip_zero_values=True),
+        dual_values_filter=mathopt.LinearConstraintFilter(skip_zero_values=True),
+        reduced_costs_filter=mathopt.VariableFilter(filtered_items=()),
+    )
 
 
 def _charge(result: mathopt.SolveResult, rows: int, variables: int) -> None:
