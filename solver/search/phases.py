@@ -106,6 +106,7 @@ SMALL_MODEL: Final[tuple[Phase, ...]] = (
     pack_once,
     count_nodes,
     search_quickly,
+    decompose_by_domain,
     relax,
     pack,
     improve_briefly,
@@ -122,9 +123,9 @@ BEFORE_LARGE: Final[tuple[Phase, ...]] = (
     count_departures,
     count_nodes,
     pack,
-    fill_types,
     choose_departures,
     search_locally,
+    fill_types,
 )
 
 LARGE_MODEL: Final[tuple[Phase, ...]] = (

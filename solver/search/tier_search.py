@@ -25,7 +25,7 @@ from ..failures import contained
 from ..ordering.decoding import complete, ordered
 from ..record import Record
 from ..warm import COLD, WarmStart
-from .columns import has_few_types, share_out, too_large
+from .columns import share_out, too_large
 from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
 from .local_search import LocalSearch
@@ -152,7 +152,7 @@ class Search:
         state = self.state
         if state.grouped_share >= 0.5:
             return state.gangs is not None or not self.problem.victims
-        return state.leaves_out() and (state.filling.worthwhile or has_few_types(state))
+        return state.leaves_out() and state.filling.worthwhile
 
     def _search_tiers(self) -> None:
         state, names = self.state, [t.name for t in self.valuation.tiers]
