@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 RIVALS = {"booleans": "benchmarks.rivals.booleans", "counts": "benchmarks.rivals.counts"}
 RIVALS["mip"] = "benchmarks.rivals.mip"
 WAYS = ("ours", *RIVALS, "greedy")
+ALONE = ("ours", "greedy")
 HEADINGS = {
     "ours": "kubestow",
     "booleans": "Boolean model",
@@ -46,9 +47,9 @@ MOST_PAIRS = 5_000_000
 """Pairs of a pod and a node beyond which a Boolean for each takes gigabytes before the search begins."""
 
 MOST_NODES = 5_000
-"""Nodes up to which rivals are tried: there the best of them placed an eighth of the pods in 300 s."""
+"""Nodes up to which rivals are tried."""
 
-PATIENCE = 120.0
+PATIENCE = 30.0
 """Seconds beyond its limit after which a way is stopped from outside; reading and replaying are in them."""
 
 
@@ -102,7 +103,7 @@ def contest(
 def ways_for(snapshot: Snapshot) -> list[str]:
     """Return the ways whose model of the round can be built and may find something."""
     if len(snapshot.nodes) > MOST_NODES:
-        return ["ours", "greedy"]
+        return list(ALONE)
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
     return [way for way in WAYS if way != "booleans" or pending * len(snapshot.nodes) <= MOST_PAIRS]
 
@@ -120,7 +121,7 @@ def _apart(way: str, snapshot: Snapshot, seconds: float, workers: int) -> Result
             if isinstance(told, str):
                 raise RuntimeError(f"{way} failed:\n{told}")
             return Result(**told)
-        return Result(seconds=time.monotonic() - begin, note="did not come back")
+        return Result(seconds=time.monotonic() - begin, note="over the limit")
     except EOFError:
         return Result(seconds=time.monotonic() - begin, note="out of memory")
     finally:
@@ -246,29 +247,25 @@ def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 def _cells(results: Mapping[str, Result]) -> dict[str, Any]:
     ours = results["ours"]
-    behind = [way for way, result in results.items() if way != "ours" and better(result, ours)]
     reached = sum(ours.bounds[name] == value for name, value in (ours.values or {}).items())
     return {
-        **dict.fromkeys(WAYS, "– (not tried)"),
-        "booleans": "– (too large to build)",
+        **dict.fromkeys(WAYS, ""),
         **{way: told(result) for way, result in results.items()},
         "bound": bound_of(ours),
         "gap": gap_of(ours),
         "closed": f"{reached} of {len(ours.bounds)}",
         "took": ours.seconds,
         "ours_mb": ours.peak_mb,
-        "first": "yes" if not behind else f"behind {', '.join(HEADINGS[way] for way in behind)}",
     }
 
 
-def columns() -> tuple[Column, ...]:
+def columns(ways: Sequence[str] = WAYS) -> tuple[Column, ...]:
     """Return the columns of a table of contests."""
     return (
-        *(Column(HEADINGS[way], f"{{{way}}}") for way in WAYS),
+        *(Column(HEADINGS[way], f"{{{way}}}") for way in ways),
         Column("bound", "{bound}"),
         Column("gap", "{gap:.2%}"),
         Column("tiers proven", "{closed}"),
         Column("kubestow, s", "{took:.1f}"),
         Column("MiB", "{ours_mb:,.0f}"),
-        Column("none better", "{first}"),
     )

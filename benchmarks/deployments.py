@@ -22,12 +22,7 @@ DEPLOYMENTS = register(
         about="""
 Ten pending pods per node, of three priorities, request 1.2 times the free CPU. Half of the Deployments
 spread over zones and a quarter over hosts. Running pods have 10% PDBs.""",
-        cases=(
-            {"nodes": 200, "apps": 60, "seconds": 60.0},
-            {"nodes": 1000, "apps": 120, "seconds": 60.0},
-            {"nodes": 5000, "apps": 200, "seconds": 300.0},
-            {"nodes": 10000, "apps": 200, "seconds": 600.0},
-        ),
+        cases=({"nodes": 200, "apps": 60, "seconds": 20.0},),
         quick=({"nodes": 6, "apps": 4, "seconds": 0.5},),
         measure=measure,
         fold=present,

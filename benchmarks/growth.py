@@ -112,7 +112,7 @@ def draw(rows: Sequence[Row], file: Path) -> None:
 
 
 def case(
-    axis: str, nodes: int = 300, pods: int = 3000, apps: int = 60, seconds: float = 30.0
+    axis: str, nodes: int = 300, pods: int = 3000, apps: int = 60, seconds: float = 15.0
 ) -> dict[str, Any]:
     return {"axis": axis, "nodes": nodes, "pods": pods, "apps": apps, "seconds": seconds}
 
@@ -122,7 +122,7 @@ GROWTH = register(
         name="growth",
         title="Scaling",
         about="""
-Generated Deployments with one dimension varied and a 30 s limit. *Placing* is the time to prove all
+Generated Deployments with one dimension varied and a 15 s limit. *Placing* is the time to prove all
 placement tiers. *Gap* refers to PDB violations.""",
         cases=(
             *(case("nodes", nodes=nodes) for nodes in (100, 300, 1000, 3000)),

@@ -15,7 +15,7 @@ def measure(nodes: int, apps: int, pods_per_node: int, seconds: float) -> dict[s
     snapshot = snapshot_of(deployments(nodes, seed=1, apps=apps, demand=1.2, pods_per_node=pods_per_node))
     pending = sum(1 for pod in snapshot.pods if not pod.spec.node_name)
     told = raw(contest(snapshot, seconds, ("ours",)))
-    return {**told, "kind": "half used", "pending": pending, "running": len(snapshot.pods) - pending}
+    return {**told, "pending": pending, "running": len(snapshot.pods) - pending}
 
 
 def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
@@ -72,7 +72,6 @@ LARGE = register(
 Generated Deployments, solved with 2 workers. Lower bounds are in brackets, and the gap is the largest of
 any tier. Times are wall time after loading.""",
         cases=(
-            half_used(200, 60, 20.0),
             half_used(1000, 120, 60.0),
             half_used(5000, 200, 120.0),
             half_used(10000, 200, 300.0),
@@ -83,7 +82,6 @@ any tier. Times are wall time after loading.""",
         measure=measure,
         fold=present,
         columns=(
-            Column("instance", "{kind}"),
             Column("nodes", "{nodes:,}"),
             Column("pending", "{pending:,}"),
             Column("running", "{running:,}"),

@@ -23,8 +23,6 @@ SEARCH = "finding classes: pods"
 
 INSTANCES = {
     "tight": lambda: snapshot_of(packing(4, 4, 2, 1.0, 1)),
-    "racks(1)": lambda: snapshot_of(racks(1)),
-    "racks(1, racks=16, gangs=16)": lambda: snapshot_of(racks(1, racks=16, gangs=16)),
     "racks(3, gangs=120)": lambda: snapshot_of(racks(3, gangs=120)),
     "contested(1000)": lambda: snapshot_of(contested(1000, 1)),
     "openb": lambda: _openb(),
@@ -66,13 +64,11 @@ def _processor() -> float:
 
 
 def cases() -> list[dict[str, Any]]:
-    """Every instance with a limit that is too short for anything, and with longer ones."""
+    """Every instance with a limit that is too short for anything, and with a longer one."""
     limits = {
-        ("racks(1)", "1.34"): (0.5, 20.0),
         ("racks(3, gangs=120)", "1.34"): (0.5, 20.0),
-        ("racks(1, racks=16, gangs=16)", "1.36"): (0.5, 30.0),
-        ("contested(1000)", "1.36"): (0.5, 30.0, 60.0),
-        ("openb", "1.36"): (0.5, 30.0, 60.0),
+        ("contested(1000)", "1.36"): (0.5, 5.0),
+        ("openb", "1.36"): (0.5, 10.0),
     }
     return [
         {"instance": instance, "release": release, "seconds": seconds}

@@ -8,7 +8,7 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.snapshot import Snapshot
 
-from .contest import columns, contest, present, raw
+from .contest import ALONE, columns, contest, present, raw
 from .registry import BenchSpec, Column, register
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -34,13 +34,22 @@ def trace(nodes: int, shuffle: int | None, gpus: str, pods: int = 0) -> Snapshot
     return load_openb(folder / names[0], folder / names[1], options)
 
 
-def measure(nodes: int, pods: int, shuffle: int | None, gpus: str, seconds: float) -> dict[str, Any]:
+def measure(
+    nodes: int, pods: int, shuffle: int | None, gpus: str, seconds: float, rivals: bool
+) -> dict[str, Any]:
     snapshot = trace(nodes, shuffle, gpus, pods)
-    return {"order": "as it is" if shuffle is None else str(shuffle), **raw(contest(snapshot, seconds))}
+    results = contest(snapshot, seconds, None if rivals else ALONE)
+    return {"order": "none" if shuffle is None else str(shuffle), **raw(results)}
 
 
 def case(
-    nodes: int, shuffle: int | None, seconds: float, gpus: str = "summed", pods: int = 0
+    nodes: int,
+    shuffle: int | None,
+    seconds: float,
+    gpus: str = "summed",
+    pods: int = 0,
+    *,
+    rivals: bool = False,
 ) -> dict[str, Any]:
     return {
         "nodes": nodes,
@@ -48,6 +57,7 @@ def case(
         "shuffle": shuffle,
         "gpus": gpus,
         "seconds": seconds,
+        "rivals": rivals,
     }
 
 
@@ -59,16 +69,12 @@ OPENB = register(
 The first n nodes of a seeded shuffle, with 1.3 times their share of the pods, so that not all fit. The
 last row is the unmodified trace.""",
         cases=(
-            *(
-                case(nodes, shuffle, seconds)
-                for nodes, seconds in ((76, 30.0), (304, 30.0), (761, 60.0), (1523, 120.0))
-                for shuffle in (1, 2, 3)
-            ),
-            *(
-                case(nodes, shuffle, seconds, gpus="devices")
-                for nodes, seconds in ((304, 30.0), (1523, 90.0))
-                for shuffle in (1, 2, 3)
-            ),
+            case(76, 1, 30.0),
+            case(304, 1, 30.0, rivals=True),
+            case(761, 1, 60.0),
+            case(ALL_NODES, 1, 120.0),
+            case(304, 1, 30.0, "devices"),
+            case(ALL_NODES, 1, 90.0, "devices"),
             case(ALL_NODES, None, 120.0, pods=ALL_PODS),
         ),
         quick=(case(3, None, 0.5, pods=12),),

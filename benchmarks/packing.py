@@ -97,17 +97,14 @@ def case(nodes: int, number: int, seconds: float, ways: Sequence[str], every: in
 
 
 def cases() -> Iterator[dict[str, Any]]:
-    """Yield an instance of every cell at a time: a run that was ended early has measured some of all cells.
+    """Yield two instances of every cell.
 
-    Rivals plan two of each cell in 1 s, and one of every fifth cell in 10 s.
+    The baseline solvers plan every third cell.
     """
-    for number in range(10):
-        for nodes in SIZES:
-            yield case(nodes, number, 1.0, EVERYBODY if number < 2 else ("ours",))
-        for nodes in SIZES:
-            yield case(nodes, number, 10.0, ("ours",))
-        for nodes in SIZES if not number else ():
-            yield case(nodes, number, 10.0, EVERYBODY, every=5)
+    for nodes in SIZES:
+        yield case(nodes, 0, 1.0, EVERYBODY, every=3)
+        for number in range(2):
+            yield case(nodes, number, 1.0, ("ours",))
 
 
 PACKING = register(
@@ -144,25 +141,22 @@ def measure_alone(nodes: int, number: int, seconds: float) -> dict[str, Any]:
             islice(instances(nodes, pods_per_node, priorities, utilisation, number + 1), number, None)
         )
         result = contest(snapshot, seconds, ("ours",))["ours"]
-        told.append([pods_per_node, utilisation, result.proven, result.seconds])
+        told.append([pods_per_node, result.proven, result.seconds])
     return {"told": told}
 
 
 def fold_alone(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """Sum the instances of each number of nodes, pods a node and utilisation, and of each number of nodes."""
-    taken: dict[tuple[int, str, str], list[tuple[bool, float]]] = {}
+    """Sum the instances of each number of nodes and of pods per node."""
+    taken: dict[tuple[int, int], list[tuple[bool, float]]] = {}
     for row in rows:
-        for pods_per_node, utilisation, proven, seconds in row["told"]:
-            for key in ((f"{pods_per_node}", f"{utilisation:.2f}"), ("all", "all")):
-                taken.setdefault((row["nodes"], *key), []).append((proven, seconds))
+        for pods_per_node, proven, seconds in row["told"]:
+            taken.setdefault((row["nodes"], pods_per_node), []).append((proven, seconds))
     return [_line_alone(*key, taken[key]) for key in sorted(taken)]
 
 
-def _line_alone(
-    nodes: int, per_node: str, utilisation: str, told: list[tuple[bool, float]]
-) -> dict[str, Any]:
+def _line_alone(nodes: int, per_node: int, told: list[tuple[bool, float]]) -> dict[str, Any]:
     seconds = [took for proven, took in told if proven]
-    line = {"nodes": nodes, "per_node": per_node, "utilisation": utilisation, "count": len(told)}
+    line = {"nodes": nodes, "per_node": per_node, "count": len(told)}
     times = {"median": f"{median(seconds):.1f}", "longest": f"{max(seconds):.1f}"} if seconds else {}
     return {**line, "proven": len(seconds), "median": "–", "longest": "–", **times}
 
@@ -182,7 +176,6 @@ The same family, with 2 workers and 10 s. Times cover the proven instances.""",
         columns=(
             Column("nodes", "{nodes}"),
             Column("pods per node", "{per_node}"),
-            Column("utilisation", "{utilisation}"),
             Column("instances", "{count}"),
             Column("proven", "{proven}"),
             Column("median, s", "{median}"),

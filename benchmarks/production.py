@@ -18,7 +18,7 @@ def first_open_tier(result: Result) -> str:
 
 def measure(situation: str, nodes: int, seconds: float) -> dict[str, Any]:
     snapshot = ks.generate("production", 1, nodes=nodes, situation=situation).snapshot
-    results = contest(snapshot, seconds, ("ours", "greedy"))
+    results = contest(snapshot, seconds, ("ours", "greedy", "counts", "mip"))
     ours = results["ours"]
     cells = {way: told(result) for way, result in results.items()}
     return {**cells, "open": first_open_tier(ours), "took": ours.seconds, "memory": ours.peak_mb}
@@ -44,6 +44,8 @@ spread, affinity and GPU gangs. A plan lists the placed pods by priority; ✓ ma
             Column("limit, s", "{seconds:g}"),
             Column("kubestow", "{ours}"),
             Column("greedy", "{greedy}"),
+            Column("count model", "{counts}"),
+            Column("HiGHS", "{mip}"),
             Column("first open tier (bound)", "{open}"),
             Column("s", "{took:.1f}"),
             Column("MiB", "{memory:,.0f}"),

@@ -26,7 +26,7 @@ Half of the devices are in use. Gangs of three priorities each need one rack, an
 member.""",
         cases=(
             {"racks_": 8, "nodes": 8, "devices": 8, "gangs": 12, "seconds": 30.0},
-            {"racks_": 64, "nodes": 16, "devices": 8, "gangs": 60, "seconds": 120.0},
+            {"racks_": 64, "nodes": 16, "devices": 8, "gangs": 60, "seconds": 30.0},
         ),
         quick=({"racks_": 2, "nodes": 2, "devices": 2, "gangs": 2, "seconds": 0.5},),
         measure=measure,

@@ -1,4 +1,4 @@
-"""The openb trace as apps that are spread over zones: what room alone no longer decides."""
+"""The openb trace as apps that are spread over zones: capacity alone does not decide the plan."""
 
 from dataclasses import replace
 from typing import Any
@@ -8,7 +8,7 @@ from kubestow.models.kubernetes.node import ZONE, Node
 from kubestow.models.kubernetes.pod import Pod, TopologySpreadConstraint
 from kubestow.models.snapshot import Snapshot
 
-from .contest import columns, contest, present, raw
+from .contest import ALONE, columns, contest, present, raw
 from .openb import trace
 from .registry import BenchSpec, Case, Column, register
 
@@ -46,7 +46,7 @@ def _of_app(pod: Pod, app: str) -> Pod:
 def measure(nodes: int, shuffle: int | None, gpus: str, pods: int, seconds: float) -> dict[str, Any]:
     """Plan a part of the trace in apps."""
     snapshot = in_apps(trace(nodes, shuffle, gpus, pods))
-    return {"pending": len(snapshot.pods), **raw(contest(snapshot, seconds))}
+    return {"pending": len(snapshot.pods), **raw(contest(snapshot, seconds, ALONE))}
 
 
 def case(nodes: int, shuffle: int | None, gpus: str, seconds: float, pods: int = 0) -> Case:
@@ -59,22 +59,16 @@ SPREAD = register(
         title="The openb trace with topology spread",
         about="""
 The same pods form 40 apps, each spread over 3 zones with `maxSkew: 2`.""",
-        cases=tuple(
-            case(nodes, shuffle, gpus, 30.0)
-            for gpus in ("summed", "devices")
-            for nodes in (76, 304)
-            for shuffle in (1, 2)
-        ),
+        cases=tuple(case(nodes, 1, gpus, 30.0) for gpus in ("summed", "devices") for nodes in (76, 304)),
         quick=(case(3, None, "summed", 0.5, pods=12),),
         measure=measure,
         fold=present,
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("pods", "{pending:,}"),
-            Column("shuffle", "{shuffle}"),
             Column("GPUs", "{gpus}"),
             Column("time, s", "{seconds:g}"),
-            *columns(),
+            *columns(ALONE),
         ),
     )
 )

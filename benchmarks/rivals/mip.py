@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from kubestow.encoders import encode
-from kubestow.solver.model.solution import Solution
+from kubestow.solver.model.round_model import RoundModel
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.decoding import assign
 
 from . import RivalResult
@@ -35,9 +35,8 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
     except ImportError:
         return RivalResult(note="HiGHS is not installed")
     deadline = time.monotonic() + seconds
-    if problem.devices is not None:
-        return RivalResult(note="no devices")
-    context = encode(problem)
+    model = RoundModel(problem, SolveOptions(time_limit=seconds))
+    context = model.context
     try:
         solver = _build(highspy, context.model.proto)
     except NotImplementedError as error:
@@ -72,11 +71,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> RivalResult:
         _hold(solver, goal, values)
     if values is None:
         return RivalResult(None, bounds, False, "no solution in time")
-    solution = Solution(
-        counts={k: int(values[x.index]) for k, x in context.counts.items() if values[x.index]},
-        leaving={k: int(values[x.index]) for k, x in context.evictions.items() if values[x.index]},
-        goals={},
-    )
+    solution = model.variable_index.solution(values)
     return RivalResult(assign(problem, solution), bounds, proven)
 
 
