@@ -78,11 +78,14 @@ def list_choices(
     reached = np.flatnonzero((demand.limit > 0).any(axis=0))
     if not len(reached):
         return None
-    sign, most = _signatures(demand.limit[:, reached], params.most_signatures)
+    largest = (
+        np.vstack((problem.most_free, problem.most_slots))[list(scarce.rows)][:, reached] // scarce.units
+    )
+    sign, most = _signatures(demand, reached, largest, params.most_signatures)
     types: dict[NodeType, list[int]] = {}
     for n, s in zip(reached.tolist(), sign.tolist(), strict=True):
         types.setdefault(_type_of(problem, kinds, scarce, n, s), []).append(n)
-    ladders = [_ladders(kind.victims, alone=len(scarce.rows) == 1) for kind in types]
+    ladders = [_ladders(kind.victims, kinds.most, alone=len(scarce.rows) == 1) for kind in types]
     if sum(prod(len(freed) for _, freed in mine) for mine in ladders) > params.most_choices:
         return None
     listed = [_multiply(kind.room, mine) for kind, mine in zip(types, ladders, strict=True)]
@@ -102,12 +105,16 @@ def list_choices(
     )
 
 
-def _signatures(limit: Ints, most_signatures: int) -> tuple[Ints, Ints]:
-    """Return each node's signature, and each signature's pod limit per demand row."""
-    _, sign = np.unique(limit > 0, axis=1, return_inverse=True)
-    sign = sign.reshape(-1)
-    if sign.max() >= most_signatures:
-        sign = np.zeros_like(sign)
+def _signatures(demand: Demand, nodes: Ints, largest: Ints, most_signatures: int) -> tuple[Ints, Ints]:
+    """Return each node's signature, and each signature's pod limit per demand row.
+
+    Rows that are excluded from nodes for other reasons than capacity divide them, the largest row first.
+    """
+    limit, sign = demand.limit[:, nodes], np.zeros_like(nodes)
+    for d in np.argsort(-demand.size * demand.need[0], kind="stable").tolist():
+        if ((limit[d] == 0) & (demand.need[:, d, None] <= largest).all(axis=0)).any():
+            distinct, finer = np.unique(2 * sign + (limit[d] > 0), return_inverse=True)
+            sign = finer if len(distinct) <= most_signatures else sign
     return sign, np.array([limit[:, sign == s].max(axis=1) for s in range(sign.max() + 1)])
 
 
@@ -119,23 +126,31 @@ def _type_of(problem: Problem, kinds: Kinds, scarce: Scarce, n: int, signature: 
         kind = kinds.of_victim[v.index]
         if kind < 0:
             capacity += v.size * np.array(given, dtype=np.int64)
-        elif any(given):
+        elif any(given) and kinds.most[kind] != 0:
             victims[kind, given] += v.size
     return NodeType(signature, tuple(capacity.tolist()), tuple(sorted(victims.items())))
 
 
-def _ladders(victims: Iterable[tuple[tuple[int, tuple[int, ...]], int]], *, alone: bool) -> list[Ladder]:
+def _ladders(
+    victims: Iterable[tuple[tuple[int, tuple[int, ...]], int]], most: Sequence[int | None], *, alone: bool
+) -> list[Ladder]:
     """Build the ladders: one per kind if one resource is scarce, else one per kind and usage."""
     if not alone:
         return [
-            (kind, [tuple(number * amount for amount in given) for number in range(size + 1)])
+            (
+                kind,
+                [
+                    tuple(number * amount for amount in given)
+                    for number in range(min(size, most[kind] or size) + 1)
+                ],
+            )
             for (kind, given), size in victims
         ]
     amounts: dict[int, list[int]] = {}
     for (kind, (amount,)), size in victims:
         amounts.setdefault(kind, []).extend([amount] * size)
     return [
-        (kind, [(int(total),) for total in np.cumsum([0, *sorted(mine, reverse=True)])])
+        (kind, [(int(total),) for total in np.cumsum([0, *sorted(mine, reverse=True)[: most[kind]]])])
         for kind, mine in amounts.items()
     ]
 

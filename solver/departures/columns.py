@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -208,8 +209,10 @@ def departures_of(
     reached = int((demand.limit > 0).any(axis=0).sum())
     if demand.least.sum() > params.most_pods * reached:
         return None
-    kinds = Kinds(problem)
+    kinds = Kinds(problem, [name for name, value in held.items() if not value])
     choices = list_choices(problem, kinds, scarce, demand, params) if kinds.kinds else None
+    if choices is None and len(scarce.rows) > 1:  # one resource has far fewer victim sets
+        return departures_of(problem, held, replace(params, most_rows=1))
     return None if choices is None else Departures(problem, kinds, scarce, demand, choices, params)
 
 

@@ -40,7 +40,7 @@ class Scarce:
 
 
 def scarce_resources(problem: Problem, params: DepartureParams) -> Scarce | None:
-    """Find the resources whose requests approach the free capacity; None if nothing is requested."""
+    """Find the resources whose requests approach the free capacity, or that strand the scarcest."""
     asked = _asked(problem)
     free = np.vstack((problem.free_now, problem.slots_now)).astype(np.int64)
     sizes = np.array([cls.size for cls in problem.classes], dtype=np.int64)
@@ -48,7 +48,10 @@ def scarce_resources(problem: Problem, params: DepartureParams) -> Scarce | None
     capacity = np.maximum(free, 0).sum(axis=1, dtype=np.float64)
     ratio = (asked @ sizes) / np.maximum(capacity, 1.0)
     order = np.argsort(-ratio, kind="stable").tolist()
-    rows = [r for r in order if ratio[r] > 0 and (r == order[0] or ratio[r] >= params.scarce)]
+    shares = np.maximum(free, 0) / np.maximum(asked @ sizes, 1)[:, None]
+    stranded = np.maximum(shares[order[0]] - shares, 0).sum(axis=1)
+    counts = (ratio >= params.scarce) | (stranded > params.stranded * shares[order[0]].sum())
+    rows = [r for r in order if ratio[r] > 0 and (r == order[0] or counts[r])]
     if not rows:
         return None
     rows = rows[: params.most_rows]

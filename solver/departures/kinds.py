@@ -19,7 +19,7 @@ from ...encoders.eviction import breakable
 from ...models import tiers
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from ...encoders.problem import Problem, VictimClass
     from ...framework.vocabulary.arrays import Bools, Ints
@@ -40,9 +40,10 @@ class Kinds:
     - `budgets`, `allowed` (B,): the binding budgets' indices and allowed disruptions.
     - `charged` (B, K), `may_break` (K,): whether a kind charges each budget, and may violate one.
     - `within`, `breaking`: per tier, the cost (K,) of a compliant and of a violating eviction.
+    - `most`: how many of each kind can be evicted while the tiers in `zero` stay 0; None for all.
     """
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: Problem, zero: Collection[str] = ()) -> None:
         binding = {budget.index for budget, _ in breakable(problem)}
         numbers: dict[Kind, int] = {}
         self.of_victim = [
@@ -66,6 +67,14 @@ class Kinds:
                 self.may_break[k] = True
                 _count(self.breaking, tiers.violations(broken), k, len(self.kinds))
                 _count(self.breaking, tiers.evicted(broken, kind.priority), k, len(self.kinds))
+        self.most = [self._most(k, zero) for k in range(len(self.kinds))]
+
+    def _most(self, k: int, zero: Collection[str]) -> int | None:
+        if self.may_break[k] and not any(self.breaking[t][k] for t in zero if t in self.breaking):
+            return None
+        if any(self.within[t][k] for t in zero if t in self.within):
+            return 0
+        return min(np.maximum(self.allowed[self.charged[:, k]], 0).tolist(), default=None)
 
     @property
     def tiers(self) -> set[str]:

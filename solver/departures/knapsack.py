@@ -14,6 +14,8 @@ import numpy as np
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from numpy.typing import ArrayLike
+
     from ...framework.vocabulary.arrays import Ints
 
 
@@ -21,42 +23,33 @@ class Knapsack:
     """The most valuable pods for every capacity up to `units`.
 
     `need`, `most` and `prices` give each class's size, limit and value. `worth` (units + 1,) is the optimal
-    value by capacity, which never decreases.
+    value by capacity. With several resources, `need`, `units` and capacities have the resource as first axis.
     """
 
-    def __init__(self, need: Sequence[int], most: Sequence[int], prices: Sequence[int], units: int) -> None:
-        self._classes = len(need)
-        self.worth = np.zeros(units + 1, dtype=np.int64)
-        self._free: list[tuple[int, int]] = []
-        self._packages: list[tuple[int, int, int]] = []
-        taken = []
-        for c, (each, number, price) in enumerate(zip(need, most, prices, strict=True)):
-            if price <= 0 or number <= 0 or each > units:
-                continue
-            if each == 0:
-                self._free.append((c, number))
-                self.worth += number * price
-                continue
-            for count in _packages(min(number, units // each)):
-                weight = count * each
-                more = self.worth[:-weight] + count * price
-                better = np.zeros(units + 1, dtype=bool)
-                np.greater(more, self.worth[weight:], out=better[weight:])
-                self.worth[weight:] = np.maximum(self.worth[weight:], more)
-                taken.append(better)
-                self._packages.append((c, count, weight))
-        self._taken = np.array(taken).reshape(len(taken), units + 1)
+    def __init__(self, need: ArrayLike, most: Sequence[int], prices: Sequence[int], units: ArrayLike) -> None:
+        self._need, tops = np.atleast_2d(need), np.atleast_1d(units).tolist()
+        self.worth = np.zeros(np.add(tops, 1), dtype=np.int64)
+        self._packages = []
+        for c, (each, number, price) in enumerate(zip(self._need.T.tolist(), most, prices, strict=True)):
+            fitting = min(
+                [number, *(top // amount for top, amount in zip(tops, each, strict=True) if amount)]
+            )
+            for count in _packages(fitting if price > 0 else 0):
+                above = tuple(slice(count * amount, None) for amount in each)
+                more = self.worth[tuple(slice(-count * amount or None) for amount in each)] + count * price
+                taken = np.zeros(self.worth.shape, dtype=bool)
+                np.greater(more, self.worth[above], out=taken[above])
+                np.maximum(more, self.worth[above], out=self.worth[above])
+                self._packages.append((c, count, taken))
 
     def pods(self, rooms: Ints) -> Ints:
         """Return the optimal pod counts for some capacities, (capacities, classes)."""
-        found = np.zeros((len(rooms), self._classes), dtype=np.int64)
-        for c, number in self._free:
-            found[:, c] = number
-        left = rooms.copy()
-        for (c, count, weight), taken in zip(reversed(self._packages), self._taken[::-1], strict=True):
-            here = taken[left]
+        left = np.atleast_2d(rooms).copy()
+        found = np.zeros((left.shape[1], self._need.shape[1]), dtype=np.int64)
+        for c, count, taken in reversed(self._packages):
+            here = taken[tuple(left)]
             found[here, c] += count
-            left[here] -= weight
+            left[:, here] -= count * self._need[:, c, None]
         return found
 
 

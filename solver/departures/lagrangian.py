@@ -7,7 +7,7 @@ pods of demand row d:
         + Σ_n min over victim sets of n of [Σ_v cost_v − value of the best pods for the resulting capacity]
 
 Here cost_v is the cheaper of a compliant and a violating eviction of v. The pods' value is the minimum over
-one knapsack per scarce resource.
+a joint knapsack and one per scarce resource.
 
 Derivation: docs/proof.md, "Victim sets".
 """
@@ -21,7 +21,7 @@ import numpy as np
 from .knapsack import Knapsack
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ...framework.vocabulary.arrays import Ints
     from .choices import Choices
@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 # Dual values are multiples of 1 / SCALE of one victim.
 SCALE = 2**20
+# Grid cells times demand rows of all joint knapsacks.
+_MOST_CELLS = 3_000_000
 
 
 class DualValues(NamedTuple):
@@ -48,6 +50,15 @@ class Best(NamedTuple):
     pods: Ints
 
 
+def _views(choices: Choices, demand: Demand) -> Iterator[tuple[Ints, Ints]]:
+    """Yield requests and capacities: of all resources together on a coarser grid, then of each alone."""
+    if (resources := len(demand.need)) > 1:
+        steps = int((_MOST_CELLS / choices.most.size) ** (1 / resources)) + 1
+        unit = choices.room.max(axis=1, keepdims=True) // steps + 1
+        yield demand.need // unit, choices.room // unit
+    yield from zip(demand.need[:, None], choices.room[:, None], strict=True)
+
+
 def evaluate(
     choices: Choices, kinds: Kinds, demand: Demand, held: Mapping[str, int], prices: DualValues
 ) -> Best:
@@ -57,19 +68,13 @@ def evaluate(
     asked = entries[choices.start[1:]] - entries[choices.start[:-1]]
     lengths = np.diff(choices.first)
     sign = np.repeat(choices.signature, lengths)
-    tops = choices.room.max(axis=1).tolist()
+    views = list(_views(choices, demand))
     sacks = [
-        [
-            Knapsack(need, most.tolist(), prices.pods.tolist(), top)
-            for need, top in zip(demand.need.tolist(), tops, strict=True)
-        ]
+        [Knapsack(need, most.tolist(), prices.pods.tolist(), room.max(axis=1)) for need, room in views]
         for most in choices.most
     ]
     values = np.array(
-        [
-            np.stack([mine[r].worth for mine in sacks])[sign, capacity]
-            for r, capacity in enumerate(choices.room)
-        ]
+        [np.stack([mine[r].worth for mine in sacks])[sign, *room] for r, (_, room) in enumerate(views)]
     )
     tight = values.argmin(axis=0)
     adds = asked - values.min(axis=0)
@@ -81,7 +86,7 @@ def evaluate(
     for s, mine in enumerate(sacks):
         for r, sack in enumerate(mine):
             here = np.flatnonzero((choices.signature == s) & (tight[chosen] == r))
-            pods[here] = sack.pods(choices.room[r, chosen[here]])
+            pods[here] = sack.pods(views[r][1][:, chosen[here]])
     value = demand.cheapest(prices.pods) - int(prices.budgets @ kinds.allowed)
     value -= sum(prices.tiers.get(name, 0) * most for name, most in held.items())
     return Best(value + int(least @ choices.times), chosen, pods)

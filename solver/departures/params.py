@@ -14,6 +14,7 @@ class DepartureParams:
     most_signatures: int = 16  # distinct sets of feasible classes; beyond it they are merged
     most_units: int = 4_000  # resolution of a resource on one node; amounts are rounded down
     scarce: float = 0.6  # share of the free capacity that pods must request for a second resource to count
+    stranded: float = 0.1  # or the share of the first resource that a shortage of it strands
     most_rows: int = 2  # resources that count, including pod slots
     most_pods: float = 8.0  # per node; with more, the aggregate relaxation is as tight
     box: float = 0.1  # radius of the stabilising box, relative to the dual values

@@ -62,8 +62,8 @@ class Departing:
         return places, leaving
 
     def _departures(self, held: Sequence[tuple[str, int]]) -> Departures | None:
-        """Return the column generator for the fixed `scheduled` tiers."""
-        placed = tuple((name, value) for name, value in held if name.startswith("scheduled"))
+        """Return the column generator for the fixed `scheduled` tiers and the tiers fixed at 0."""
+        placed = tuple((name, value) for name, value in held if name.startswith("scheduled") or not value)
         if self._known is None or self._known[0] != placed:
             self._known = placed, departures_of(self.problem, dict(held), self.params)
         return self._known[1]

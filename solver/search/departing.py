@@ -5,8 +5,6 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
-from ...models import tiers
-
 if TYPE_CHECKING:
     from .tier_run import TierRun
 
@@ -22,10 +20,12 @@ def count_departures(run: TierRun) -> None:
 def choose_departures(run: TierRun) -> None:
     """Round the solution behind that bound, and let local search repair it."""
     state = run.state
-    unknown = sum(c.size for c in state.problem.classes if tiers.scheduled(c.priority) not in run.names)
-    if max(unknown / max(len(state.problem.cluster.pending), 1), state.grouped_share) > 0.1:
-        return  # the columns know neither groups nor the pods of lower tiers; a few can be repaired
+    if state.grouped_share > 0.1:
+        return  # the columns ignore pod groups; a few can be repaired
     until = run.until.fraction(run.params.departures_share)
+    bound = state.departing.bound(run.name, state.held, state.value(run.name), until.fraction(0.3))
+    if bound is None or 2 * bound < state.bound(run.name):
+        return  # other constraints than capacity decide this tier
     found = state.departing.plan(run.name, state.held, until.fraction(0.7))
     for attempt in range(_ATTEMPTS):
         if found is not None and not (until.expired or run.done()):

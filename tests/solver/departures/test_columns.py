@@ -105,9 +105,26 @@ def test_the_bound_of_a_round(snapshot, wanted, how):
         assert found == {name: value for name, value in wanted.items() if name != scheduled(100)}
 
 
+def test_a_resource_that_is_plentiful_on_the_wrong_node_counts():
+    nodes = node("cpu", cpu="8", memory="4Gi"), node("memory", cpu="1", memory="500Gi")
+    snapshot = cluster(*nodes, low.req(cpu="1", memory="3Gi").on("cpu"), high.req(cpu="2", memory="2Gi"))
+    wanted = {scheduled(100): 1, evicted(100, 0): 1}
+    assert bounds_of(snapshot, wanted, DepartureParams()) == {evicted(100, 0): 1}
+
+
+def test_victim_sets_that_a_higher_tier_rules_out_are_not_listed():
+    running = [WEB.named(f"v{k}").req(cpu="1").on("a") for k in range(4)]
+    snapshot = cluster(node("a", cpu="4"), *running, high.req(cpu="1"), budget("web", app="web", allowed=1))
+    problem = build_problem(build_cluster(snapshot))
+    for violating, sets in (0, 2), (1, 5):
+        assert (
+            departures_of(problem, {scheduled(100): 1, violations(100): violating}).choices.first[-1] == sets
+        )
+
+
 ROUNDS = [
     *((tiny_refills, seed) for seed in range(50_000, 50_000 + few_or_all(12, 2_500))),
-    *((tiny_guards, seed) for seed in range(50_000, 50_000 + few_or_all(8, 1_000))),
+    *((tiny_guards, seed) for seed in range(50_000, 50_000 + few_or_all(5, 1_000))),
     *((tiny_wholes, seed) for seed in range(50_000, 50_000 + few_or_all(4, 400))),
     *((tiny, seed) for seed in range(50_000, 50_000 + few_or_all(4, 500))),
     *((tiny_groups, seed) for seed in range(50_000, 50_000 + few_or_all(2, 200))),

@@ -3,6 +3,7 @@
 from itertools import product
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -28,3 +29,15 @@ def test_it_equals_all_choices(classes, units):
     assert (pods @ np.array(need, dtype=int).reshape(-1) <= rooms).all()
     assert (pods <= np.array(most, dtype=int).reshape(-1)).all()
     assert (pods @ np.array(prices, dtype=int).reshape(-1) == sack.worth).all()
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_two_resources_agree_with_enumeration(seed):
+    random = np.random.default_rng(seed)
+    need, prices = random.integers(0, 5, (2, 3)), random.integers(0, 9, 3)
+    sack, loads = Knapsack(need, [3, 3, 3], prices.tolist(), [7, 6]), np.array(list(np.ndindex(4, 4, 4)))
+    capacities = np.array(list(np.ndindex(8, 7)))
+    for capacity, pods in zip(capacities, sack.pods(capacities.T), strict=True):
+        best = (loads @ prices)[(loads @ need.T <= capacity).all(axis=1)].max()
+        assert sack.worth[tuple(capacity)] == pods @ prices == best
+        assert (need @ pods <= capacity).all()
