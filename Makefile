@@ -7,6 +7,8 @@ VENV   := .venv
 BIN    := $(VENV)/bin
 STAMP  := $(VENV)/.installed
 RUNTIME := $(VENV)/.runtime
+# pip does not compile an editable install. With PYTHONDONTWRITEBYTECODE set, every process would do it again.
+COMPILE := $(BIN)/python -m compileall -q *.py $(dir $(wildcard */__init__.py))
 INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint constraints.txt
 # Of `make wheel-test`: make wheel-test PYTHONS='python3.11 python3.13'.
 PYTHONS ?= $(PYTHON)
@@ -37,6 +39,7 @@ $(RUNTIME): pyproject.toml constraints.txt
 	@test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
 	$(INSTALL) setuptools
 	$(INSTALL) --no-build-isolation --editable .
+	@$(COMPILE)
 	@touch $@
 
 # mypy finds the package through the link in .types, whatever the checkout is called.
@@ -58,6 +61,7 @@ types: $(STAMP)
 	$(BIN)/mypy --strict $(TYPED)
 
 unit: $(STAMP)
+	@$(COMPILE)
 	$(BIN)/pytest -q -n $(JOBS)
 
 test-fast: lint $(STAMP) ## the inner loop: ruff, and pytest without the slow tests
@@ -96,7 +100,7 @@ release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
 report-pictures: $(STAMP) ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.report_pictures
 
-bench: $(STAMP) ## measure everything (hours; resumable) and write docs/benchmarks.md
+bench: $(STAMP) ## measure everything (resumable) and write docs/benchmarks.md
 	$(INSTALL) --no-build-isolation --editable '.[bench]'
 	$(BIN)/python -m benchmarks --write --resume
 

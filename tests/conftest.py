@@ -1,5 +1,6 @@
 """What every test may rely on: repeatable hypothesis runs, no network, output as a pipe would get it."""
 
+import gc
 import os
 import signal
 import socket
@@ -20,6 +21,9 @@ settings.register_profile(
 )
 settings.register_profile("explore", deadline=None, max_examples=1000)
 settings.load_profile("kubestow")
+
+# Full collections would otherwise walk all collected tests again and again.
+gc.set_threshold(50_000, 10, 10)
 
 # Internal errors of a search are fatal here, and in the processes that tests start.
 os.environ["KUBESTOW_STRICT"] = "1"

@@ -91,7 +91,7 @@ def test_no_rooms_import_each_other_in_a_circle():
         (r"CpSolver\(|best_objective_bound|SolutionCallback", ["solver.backends.cpsat"]),
         (r"math_opt|linear_solver|linprog|highspy", ["solver.backends.lp"]),
         (
-            r"\b_?solver\.solve\(.*model|cp_model\.(OPTIMAL|FEASIBLE|INFEASIBLE|UNKNOWN)",
+            r"\b_?solver\.solve\(.*model\b|cp_model\.(OPTIMAL|FEASIBLE|INFEASIBLE|UNKNOWN)",
             ["planners.check.booleans.model", "solver.backends.cpsat"],
         ),
     ],

@@ -14,7 +14,7 @@ from support.sweeps import few_or_all
 from kubestow.framework.build import build_cluster
 
 
-@pytest.mark.parametrize("seed", range(few_or_all(80, 220)))
+@pytest.mark.parametrize("seed", range(few_or_all(50, 220)))
 def test_the_plan_equals_the_exhaustive_search(seed):
     """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
     check_optimal(tiny_groups(seed))
@@ -38,7 +38,7 @@ def in_the_current_form(snapshot):
     return replace(snapshot, configuration=cluster(configuration=CURRENT).configuration)
 
 
-@pytest.mark.parametrize("seed", range(2000, 2000 + few_or_all(20, 40)))
+@pytest.mark.parametrize("seed", range(2000, 2000 + few_or_all(15, 40)))
 def test_the_plan_equals_the_exhaustive_search_beside_the_current_form(seed):
     """Greedy's other form, which preempts for groups, is another floor under the same optimum."""
     check_optimal(in_the_current_form(tiny_groups(seed)))

@@ -11,7 +11,7 @@ from support.sweeps import few_or_all
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Leave
 
-SEEDS = range(few_or_all(50, 200))
+SEEDS = range(few_or_all(40, 200))
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -34,7 +34,6 @@ from kubestow.solver.plans.objective import valuate
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import follow, inadmissible
 from kubestow.solver.polish import reprieve
-from kubestow.solver.search import tier_search
 
 TINY = (
     tiny,
@@ -54,7 +53,6 @@ TINY = (
 @pytest.mark.parametrize("seed", range(50000, 50000 + few_or_all(3, 150)))
 def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
     search_with(monkeypatch, quick_share=0.0, small_model=0)
-    monkeypatch.setattr(tier_search, "has_few_types", lambda state: False)
     monkeypatch.setattr(Packing, "worthwhile", False)
     snapshot = make(seed)
     if any(unsupported(build_cluster(snapshot))):

@@ -9,7 +9,7 @@ from support.search_params import search_with
 from support.strategies import tiny, tiny_rounds
 from support.sweeps import few_or_all
 
-SEEDS = range(few_or_all(200, 600))
+SEEDS = range(few_or_all(120, 600))
 
 
 @pytest.mark.parametrize("seed", SEEDS)

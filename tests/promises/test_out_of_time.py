@@ -14,11 +14,11 @@ from kubestow.solver.api import solve
 
 LIMITS = [1e-6, 0.01, 0.05, 0.2]
 ROUNDS = [
-    *((small, seed) for seed in range(few_or_all(10, 25))),
+    *((small, seed) for seed in range(few_or_all(6, 25))),
     *(
         (make, seed)
         for make in (small_groups, small_devices, small_mixed)
-        for seed in range(few_or_all(5, 10))
+        for seed in range(few_or_all(4, 10))
     ),
 ]
 

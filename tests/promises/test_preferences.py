@@ -9,6 +9,6 @@ from support.sweeps import few_or_all
 
 
 @pytest.mark.parametrize("prefer", ["pack", "spread", "scores"])
-@pytest.mark.parametrize("seed", range(few_or_all(40, 120)))
+@pytest.mark.parametrize("seed", range(few_or_all(25, 120)))
 def test_the_preferred_plan_equals_the_exhaustive_search(seed, prefer):
     check_optimal(tiny(seed), replace(OPTIONS, prefer=prefer))

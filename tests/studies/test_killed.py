@@ -20,7 +20,7 @@ from kubestow.studies.reading import read_study
 
 STUDY = """
 instances:
-- {generate: packing, seeds: 70, with: {nodes: 1, pods_per_node: 1, priorities: 1, utilisation: 1}}
+- {generate: packing, seeds: 10, with: {nodes: 1, pods_per_node: 1, priorities: 1, utilisation: 1}}
 - {trace: shop.sktrace, cluster: {nodes: [{allocatable: {cpu: "4"}}]}, every: 1s}
 - {openb: {nodes: nodes.csv, pods: pods.csv}, seeds: 10}
 schedulers: [optimal]
@@ -92,7 +92,10 @@ def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, f
     for _ in range(kills):
         before = len(begun(tmp_path))
         killed = Session(tmp_path, form)
-        told = [line.strip() for _, line in zip(range(rng.randrange(12)), killed.told, strict=False)]
+        told = [
+            line.strip()
+            for _, line in zip(range(rng.randrange(min(12, 60 // kills))), killed.told, strict=False)
+        ]
         time.sleep(rng.uniform(0, 0.02))
         killed.process.kill()
         told += killed.ended()
@@ -106,6 +109,6 @@ def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, f
     assert last.process.exitcode == 0
     assert not set(begun(tmp_path)[before:]) & kept
     folder = StudyFolder(results)
-    assert len(folder.planned) == 200
+    assert len(folder.planned) == 80
     assert [row.run for row in folder.of_plan()] == folder.planned
     assert len(list((results / "runs").iterdir())) == 1

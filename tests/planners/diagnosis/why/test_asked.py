@@ -33,7 +33,7 @@ def test_the_best_plan_that_places_a_pod_is_the_best_of_all_plans(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("start", range(500, few_or_all(540, 600), 20))
+@pytest.mark.parametrize("start", [520, 500, 540, 560, 580][: few_or_all(1, 5)])
 def test_many_best_plans_that_place_a_pod(start):
     assert {seed: found for seed in range(start, start + 20) if (found := fault(seed))} == {}
 
