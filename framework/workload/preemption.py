@@ -18,6 +18,7 @@ from ..cycle.cycle import apply, find_node
 from ..cycle.preemption import (
     LIMITED,
     NEVER,
+    NO_EVICTIONS,
     NO_VICTIMS,
     NOT_HELPFUL,
     guarded_by,
@@ -94,6 +95,8 @@ def make_room(
         return NO_PLUGIN
     if not all(pods[i].preempts for i in info.pods):
         return f"pod group preemption: {NEVER}"
+    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
+        return f"pod group preemption: {NO_EVICTIONS}"
     priority = min(pods[i].priority for i in info.pods)
     running = np.flatnonzero(state.node_of >= 0).tolist()
     every = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]

@@ -62,7 +62,6 @@ def are_plain(template: Template, search: SolveOptions) -> bool:
         and search.limits.evictions == 0
         and not group.spec.scheduling_constraints.topology
         and group.spec.parent_composite_pod_group_name is None
-        and group.spec.preemption_policy is None
         and not (group.spec.resource_claims or spec.resource_claims or spec.volumes)
     )
 

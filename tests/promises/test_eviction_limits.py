@@ -268,3 +268,14 @@ def test_greedy_says_that_no_pod_is_to_be_evicted_where_none_may():
     _, greedy = solve_and_replay(limited(FULL, 0))
     ends = {left_out.message.partition("preemption: ")[2] for left_out in greedy.unschedulable}
     assert ends == {"skipped: evictions are disabled."}
+
+
+@pytest.mark.parametrize("release", ["1.36", "1.37"])
+def test_a_gang_looks_for_no_victims_if_evictions_are_disabled(release, monkeypatch):
+    for module in "preemption", "v1_36.preemption":
+        monkeypatch.setattr(f"kubestow.framework.workload.{module}.units_of", lambda *_: pytest.fail(release))
+    gang = group("g", gang=2, priority=100), high.req(cpu="1").member("g").times(2)
+    snapshot = cluster(node("a", cpu="2"), low.req(cpu="2").on("a"), *gang)
+    _, greedy = solve_and_replay(limited(replace(snapshot, kube_version=KubeVersion.parse(release)), 0))
+    assert not greedy.evictions
+    assert len(greedy.unschedulable) == 2

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...cycle.preemption import LIMITED, NEVER, guarded_by, protected
+from ...cycle.preemption import LIMITED, NEVER, NO_EVICTIONS, guarded_by, protected
 from ...cycle.whole_groups import Unit
 from ...vocabulary import names
 from ...vocabulary.default_plugins import POST_FILTER
@@ -62,6 +62,8 @@ def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
         return Room(Code.UNSCHEDULABLE, NOT_WITH_CONSTRAINTS)
     if any(pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
         return Room(Code.UNSCHEDULABLE, NEVER)
+    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
+        return Room(Code.UNSCHEDULABLE, NO_EVICTIONS)
     priority = info.group.priority or 0
     every = sorted((u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank)
     if not every:

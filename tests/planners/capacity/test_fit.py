@@ -234,6 +234,12 @@ def test_a_gang_that_may_evict_or_has_a_rack_is_no_set_of_plain_pods():
     assert not are_plain(ONE, still)
 
 
+def test_a_gang_with_the_default_preemption_policy_is_a_set_of_plain_pods():
+    spec = PAIR.group.spec.model_copy(update={"preemption_policy": "PreemptLowerPriority"})
+    defaulted = replace(PAIR, group=PAIR.group.model_copy(update={"spec": spec}))
+    assert are_plain(defaulted, replace(OPTIONS, limits=EvictionLimits(evictions=0)))
+
+
 def test_a_gate_is_the_reason():
     found = fit(EMPTY, GATED, FitOptions(), OPTIONS)
     assert found.optimal.proven
