@@ -92,7 +92,7 @@ def rebalance(
     problem = build_problem(round_.cluster, watch, round_.mobility)
     rule = _rule(round_, problem, watch)
     # For polishing, replaying and the caller's execution check, which scale like the work so far.
-    reserve = min(max(_WORDS_SHARE * options.time_limit, 2.5 * (monotonic() - start)), options.time_limit / 3)
+    reserve = min(max(_WORDS_SHARE * options.time_limit, 3.5 * (monotonic() - start)), options.time_limit / 3)
     limit = options.time_limit - reserve
     whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
