@@ -18,9 +18,10 @@ def first_open_tier(result: Result) -> str:
 
 def measure(situation: str, nodes: int, seconds: float) -> dict[str, Any]:
     snapshot = ks.generate("production", 1, nodes=nodes, situation=situation).snapshot
-    results = contest(snapshot, seconds, ("ours", "greedy", "counts", "mip"))
+    rivals = ("counts", "mip") if nodes <= 200 or situation == "surge" else ()
+    results = contest(snapshot, seconds, ("ours", "greedy", *rivals))
     ours = results["ours"]
-    cells = {way: told(result) for way, result in results.items()}
+    cells = {"counts": "", "mip": ""} | {way: told(result) for way, result in results.items()}
     return {**cells, "open": first_open_tier(ours), "took": ours.seconds, "memory": ours.peak_mb}
 
 
