@@ -32,6 +32,8 @@ FOUNDATION = {
 }
 
 ACQUAINTED = {
+    ("planners.disruption.rebalance.spread_floors", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.disruption.rebalance.spread_floors", "encoders.topology_spread"): "bounds by spread domain",
     ("encoders.excess", "encoders.topology_spread"): "groups and counts of soft and fallen-back spread",
     ("encoders.fallback", "encoders.topology_spread"): "a fallen-back constraint ties what a hard one does",
     (
