@@ -220,11 +220,15 @@ class MoveSums(Sums):
         """Add that pods which exclude each other from a node need as many nodes as they have now."""
         problem, units, leavers = self._problem, self._problem.cluster.unit_of, leavers_of(self._problem)
         for classes, members, keyed in exclusive_classes(problem):
-            homes = {v.node for cls in classes for v in leavers.get(cls.index, ()) if members[units[v.pod]]}
-            inside = np.logical_or.reduce([cls.mask for cls in classes])
-            inside[list(homes)] = True
-            if keyed[inside].all():
-                self._row(self.model, inside, inside.astype(np.int64), len(homes))
+            homes = np.zeros((len(classes), len(keyed)), dtype=np.bool_)
+            for row, cls in zip(homes, classes, strict=True):
+                row[[v.node for v in leavers.get(cls.index, ()) if members[units[v.pod]]]] = True
+            masks = homes | [cls.mask for cls in classes]
+            sets = {mask.tobytes(): mask for mask in (masks.any(axis=0), *masks)}
+            for inside in list(sets.values())[:_MOST_SETS]:  # each with the pods that are confined to it
+                if keyed[inside].all():
+                    needed = homes[~(masks & ~inside).any(axis=1)].any(axis=0).sum()
+                    self._row(self.model, inside, inside.astype(np.int64), int(needed))
 
     @cached_property
     def room(self) -> Ints:

@@ -66,6 +66,13 @@ def test_the_bound_keeps_spread_pods_in_their_zones(skew, free):
     assert search(cluster(*nodes, *(web.named(f"p{n}").on(f"n{n}") for n in range(4))))[2] == free
 
 
+def test_the_bound_counts_a_host_port_within_each_pool():
+    nodes = [node(f"n{n}", cpu="10").label(pool=pool) for n, pool in enumerate("aabb")]
+    pods = [pod(f"p{n}").owned().host_port(80).select(pool=pool).on(f"n{n}") for n, pool in enumerate("aab")]
+    large = [pod(f"q{n}").owned().req(cpu="6").select(pool="b").on(f"n{n}") for n in (2, 3)]
+    assert search(cluster(*nodes, *pods, *large)) == (0, 0, 0)
+
+
 def test_the_bound_counts_anti_affinity():
     apart = pod("p").label(app="x").anti("hostname", {"app": "x"})
     assert search(loaded(*"111", template=apart)) == (0, 0, 0)
