@@ -4,6 +4,7 @@ With whole numbers x_k of nodes of a kind k and z_ck of pods of class c on them:
 
     Σ_c request_r(c)·z_ck <= free_r(k)·x_k        for each kind and resource, and pod slots
     z_ck <= most(c, k)·x_k
+    Σ_{c in E} z_ck <= nodes(E, k)·x_k            for classes E that share a host port or anti-affinity
 
 The nodes of the cluster that take the same classes are one node together. Each row is a sum of rows
 of the model node by node, so what is proven here holds of every plan, whatever else its pods ask for. Spread,
@@ -12,7 +13,7 @@ affinity and groups are left out, and which offer of a kind is bought.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -27,13 +28,14 @@ from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.capacities import capacities_of
 from ....solver.bounds.lp_relaxation import relaxed
 from ....solver.bounds.pool_relaxation import node_pools
+from ...packing.exclusion import exclusive_classes
 from .master import NODES, PRICE
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from ....encoders.problem import PodClass, Problem
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
     from .order import Limits
@@ -57,6 +59,8 @@ class Kind:
         Free amount of each resource; most pods of each class.
     most : int
         How many can be bought.
+    existing : list of int
+        The cluster's nodes of this kind.
     """
 
     offers: list[int]
@@ -65,6 +69,7 @@ class Kind:
     slots: int
     takes: Ints
     most: int
+    existing: list[int] = field(default_factory=list)
 
 
 def amounts(problem: Problem) -> tuple[Ints, Ints]:
@@ -99,6 +104,7 @@ def kinds_of(sample: Sample, market: Market, most: Counts) -> list[Kind]:
         room, slots = free[:, node], max(0, int(problem.most_slots[node]))
         kind = found.setdefault(keys[k], Kind([], 0, 0 * room, 0, 0 * takes[:, k], 1))
         kind.room, kind.slots, kind.takes = kind.room + room, kind.slots + slots, kind.takes + takes[:, k]
+        kind.existing.append(node)
     return list(found.values())
 
 
@@ -127,12 +133,25 @@ def without_dominated(kinds: Sequence[Kind], sizes: Ints) -> list[Kind]:
     return kept
 
 
+def _contested(sample: Sample) -> Iterator[tuple[frozenset[int], Bools]]:
+    """Yield sets of classes that exclude each other and may run out of nodes, with their feasible nodes."""
+    takes = sample.takes(sample.here) > 0
+    for classes, _, keyed in exclusive_classes(sample.problem):
+        indices = [cls.index for cls in classes if sample.placeable[cls.index]]
+        nodes = np.zeros_like(keyed)
+        nodes[sample.here] = takes[indices].any(axis=0)
+        pods = sum(len(sample.placeable[c]) for c in indices)
+        if len(indices) > 1 and keyed.all() and pods > takes[indices].sum(axis=1).min():
+            yield frozenset(indices), nodes
+
+
 class Sums:
     """The model of kinds."""
 
     def __init__(self, sample: Sample, market: Market, kinds: Sequence[Kind], budget: int | None) -> None:
         self._market = market
         demand = amounts(sample.problem)[1].tolist()
+        contested = list(_contested(sample))
         equivalent: dict[Hashable, list[PodClass]] = {}
         for cls in (c for c in sample.problem.classes if sample.placeable[c.index]):
             usable = tuple(bool(kind.takes[cls.index]) for kind in kinds)
@@ -140,9 +159,9 @@ class Sums:
             existing = sum(kind.takes[cls.index] for kind in kinds if not kind.offers)
             single = cls.size > existing + 1 and all(k.takes[cls.index] <= 1 for k in kinds if k.offers)
             apart = cls.index if single or len(demand) * len(kinds) <= _MOST_PAIRS else None
-            equivalent.setdefault((apart, cls.priority, cls.bounded, usable, *demand[cls.index]), []).append(
-                cls
-            )
+            sets = tuple(cls.index in indices for indices, _ in contested)
+            key = (apart, sets, cls.priority, cls.bounded, usable, *demand[cls.index])
+            equivalent.setdefault(key, []).append(cls)
         merged = list(equivalent.values())
         self._classes = [
             replace(each[0], pods=tuple(i for c in each for i in sample.placeable[c.index]))
@@ -164,6 +183,8 @@ class Sums:
         self._bounded = {cls.index for cls in sample.problem.asking(names.NODE_RESOURCES_FIT, self._classes)}
         for k, kind in enumerate(kinds):
             self._room(k, kind)
+        for indices, nodes in contested:
+            self._one_per_node(indices, nodes)
         placed = [self._placed(c) for c in range(len(self._classes))]
         for cls, terms in zip(self._classes, placed, strict=True):
             self.model.add(terms.expression() <= cls.size)
@@ -210,6 +231,13 @@ class Sums:
         add_at_most(self.model, [1] * len(bounded) + [-kind.slots], columns, uppers, 0)
         for c, _ in here:
             self.model.add(self._on[c, k] <= int(kind.takes[c]) * x)
+
+    def _one_per_node(self, indices: frozenset[int], nodes: Bools) -> None:
+        members = [c for c, cls in enumerate(self._classes) if cls.index in indices]
+        for k, kind in enumerate(self._kinds):
+            if placed := [self._on[c, k] for c in members if (c, k) in self._on]:
+                count = 1 if kind.offers else int(nodes[kind.existing].sum())
+                self.model.add(sum(placed) <= count * self.bought[k])
 
     def bounds(self, placed: Counts, until: Deadline) -> LexicographicResult:
         """Bound what is placed, level by level, and the price of placing at least so much.

@@ -224,7 +224,7 @@ class MoveSums(Sums):
             for row, cls in zip(homes, classes, strict=True):
                 row[[v.node for v in leavers.get(cls.index, ()) if members[units[v.pod]]]] = True
             masks = homes | [cls.mask for cls in classes]
-            sets = {mask.tobytes(): mask for mask in (masks.any(axis=0), *masks)}
+            sets = {mask.tobytes(): mask for mask in np.vstack((masks.any(axis=0), masks))}
             for inside in list(sets.values())[:_MOST_SETS]:  # each with the pods that are confined to it
                 if keyed[inside].all():
                     needed = homes[~(masks & ~inside).any(axis=1)].any(axis=0).sum()

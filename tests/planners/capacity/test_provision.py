@@ -19,6 +19,7 @@ from kubestow.planners.capacity.provision.order import Limits
 from kubestow.planners.capacity.provision.packing import pack
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
+from kubestow.planners.capacity.provision.sums import Sums, kinds_of
 from kubestow.planners.capacity.provision.trial import Market
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.replay import replay
@@ -275,6 +276,14 @@ def test_the_bound_knows_zones_that_cannot_grow(min_domains, placed, monkeypatch
         cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
     )
     assert (found.status, found.purchase.scheduled, found.purchase.price) == ("OPTIMAL", placed, 1)
+
+
+def test_the_bound_counts_a_host_port_that_different_workloads_share():
+    pods = [HALF.named(app).label(app=app).host_port(80) for app in "abc"]
+    market = Market(cluster(node("n", cpu="8"), *pods), groups(SMALL), OPTIONS, changed_by)
+    samples = sample(market)
+    sums = Sums(samples, market, kinds_of(samples, market, (3,)), None)
+    assert sums.bounds((3,), Deadline.after(600)).bounds["nodes"] == 2
 
 
 def test_counters_know_anti_affinity(monkeypatch):
