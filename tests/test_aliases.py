@@ -46,3 +46,12 @@ def test_aliases_load_nothing_until_they_are_used():
         "from kubestow.framework.state import State; from kubestow.framework.objects import ObjectStore"
     )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
+def test_names_from_earlier_all_lists_keep_their_meaning():
+    from kubestow.encoders import ENCODERS, Encoder
+    from kubestow.framework.plugins import DEFAULT_PLUGINS, FACTORIES
+
+    assert all(isinstance(encoder, Encoder) for encoder in ENCODERS)
+    assert DEFAULT_PLUGINS[0] == ("SchedulingGates", None, 0)
+    assert ("TaintToleration", FACTORIES["TaintToleration"], 3) in DEFAULT_PLUGINS
