@@ -31,8 +31,6 @@ def _get(kinds: Iterable[str]) -> str:
 RESOURCES: Final = {kind: resource(kind) for kind in KIND_NAMES if kind not in chain(_NOT_SERVED, *_OPTIONAL)}
 """The kinds that every cluster serves, with kubectl's names."""
 
-DEVICE_RESOURCES: Final = {kind: resource(kind) for kind in _DEVICES}
-GROUP_RESOURCES: Final = {kind: resource(kind) for kind in _GROUPS}
 
 DUMP: Final = _get(RESOURCES)
 """The command that prints what every cluster has."""

@@ -126,10 +126,7 @@ def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) ->
             and earlier.get(claim.key, allocation) != allocation
             and (node := next(filter(None, users), None))
         ):
-            devices = [
-                r.model_dump(mode="json", by_alias=True, exclude_none=True)
-                for r in allocation.devices.results
-            ]
+            devices = [r.to_manifest() for r in allocation.devices.results]
             yield {"claim": claim.key, "node": node, "devices": devices}
 
 

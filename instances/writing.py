@@ -13,9 +13,7 @@ def snapshot_json(snapshot: Snapshot) -> bytes:
     """Return a List of the fields that affect scheduling, which reads back as the same round."""
     groups = (value for value in vars(snapshot).values() if isinstance(value, tuple))
     objects = [item for group in groups for item in group if isinstance(item, KubeObject)]
-    items: list[dict[str, Any]] = [
-        item.model_dump(mode="json", by_alias=True, exclude_none=True) for item in objects
-    ]
+    items: list[dict[str, Any]] = [item.to_manifest() for item in objects]
     if snapshot.configuration is not None:
         head = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
         items.append(head | snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True))

@@ -14,7 +14,7 @@ from ..models.inputs.scenario import Scenario
 from ..models.kubernetes.admission_policies import LimitRange, RuntimeClass
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
-from ..models.kubernetes.pod import Pod, PodSpec, PodStatus
+from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
@@ -270,11 +270,6 @@ class World:
     def node(self, name: str) -> Node | None:
         """Return a node, None where there is none of this name."""
         return self._nodes.get(name)
-
-
-def fresh(pod: Pod) -> Pod:
-    """Return a pod as a user creates it: without a status."""
-    return pod.model_copy(update={"status": PodStatus(phase="Pending")})
 
 
 def with_condition(conditions: tuple[Condition, ...], new: Condition, now: datetime) -> tuple[Condition, ...]:

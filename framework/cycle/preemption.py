@@ -9,7 +9,7 @@ plugins/defaultpreemption/default_preemption.go; KEP-4664 for the guard.
 """
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Final, cast
@@ -351,8 +351,3 @@ def violating(
             if left[b] < 0:
                 found.add(j)
     return frozenset(found)
-
-
-def statuses_of(result: FilterResult, within: Bools | None = None) -> Iterator[Status]:
-    """Return every rejected node's status, of the nodes in `within` where only those were looked at."""
-    return (result.status(n) for n in result.rejected(within))

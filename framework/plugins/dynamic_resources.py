@@ -134,16 +134,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         self._repeats: dict[Answers, Repeats] = {}
         self._everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
 
-    # -- before the queue and before the nodes --
-
-    def pre_enqueue(self, i: int) -> Status | None:
-        """Say why pod i cannot be tried yet; None where it can."""
-        if self._index is not None:
-            try:
-                self._index.claims_of(i)
-            except ClaimProblem as problem:
-                return self._refuse(str(problem))
-        return None
+    # -- before the nodes --
 
     def is_settled(self, i: int) -> bool:
         """Whether the pod has no claims, and asks for nothing that devices may serve."""

@@ -34,11 +34,6 @@ class InFlight:
     def __bool__(self) -> bool:
         return bool(self.pods_by_uid)
 
-    @property
-    def n_events(self) -> int:
-        """How many events are kept."""
-        return len(self._events)
-
     def by_event(self) -> Counter[str]:
         """Return how many events are kept, by event."""
         return Counter(str(happened.event) for _, happened in self._events)

@@ -423,11 +423,6 @@ class SchedulingQueue:
         """The pods that are being scheduled."""
         return self._in_flight.pods()
 
-    @property
-    def n_in_flight_events(self) -> int:
-        """How many events are kept for pods in flight (`scheduler_inflight_events`)."""
-        return self._in_flight.n_events
-
     def in_flight_events(self) -> Counter[str]:
         """Return how many events are kept for pods in flight, by event."""
         return self._in_flight.by_event()

@@ -5,7 +5,7 @@ terms: a `TermGroup` is one such term, with a matcher that counts how many pods 
 """
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
@@ -17,13 +17,6 @@ if TYPE_CHECKING:
     from ..vocabulary.arrays import Ints
 
 Kind = Literal["required_affinity", "required_anti_affinity", "preferred_affinity", "preferred_anti_affinity"]
-
-KINDS: Final[tuple[Kind, ...]] = (
-    "required_affinity",
-    "required_anti_affinity",
-    "preferred_affinity",
-    "preferred_anti_affinity",
-)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

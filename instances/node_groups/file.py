@@ -14,7 +14,7 @@ from ...models.kubernetes.node import ZONE
 from ..crowds import MOST_NODES
 from ..manifests import snapshot_of
 from ..parsing.documents import read_documents, the_document
-from ..parsing.field_reader import Section
+from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.files import read_file
 from ..parsing.objects import Objects
 from ..raw_objects import plain
@@ -113,7 +113,7 @@ class _Group:
             raise template.fault("allocatable", "required")
         self._price = section.given("price", in_millionths, in_millionths(1))
         self._labels, self._name = {**({ZONE: zone} if zone else {}), **labels}, name
-        least, most = section.whole("min", 0), section.given("max", _whole, None)
+        least, most = section.whole("min", 0), section.given("max", non_negative_integer, None)
         if most is not None and least > most:
             raise section.fault("min", f"must be between 0 and max, not {least}")
         if least > MOST_NODES:
@@ -139,11 +139,11 @@ class _Group:
 
         def parse(value: Any) -> dict[str, int]:
             if not isinstance(value, dict):
-                return dict.fromkeys(places, _whole(value))
+                return dict.fromkeys(places, non_negative_integer(value))
             for zone in value:
                 if zone not in zones:
                     raise ValueError(f"{zone!r} is not one of its zones")
-            return {zone: _whole(number) for zone, number in value.items()}
+            return {zone: non_negative_integer(number) for zone, number in value.items()}
 
         usual: dict[str, int] = {}
         found: dict[str, int] = section.given("stock", parse, usual)
@@ -184,9 +184,3 @@ class _Group:
             "metadata": {**meta, "name": f"{meta.get('name', 'devices')}-{node}"},
             "spec": {**spec, "nodeName": node, "pool": {**pool, "name": f"{pool['name']}-{node}"}},
         }
-
-
-def _whole(value: Any) -> int:
-    if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 2**31:
-        raise ValueError(f"must be a non-negative integer, not {value!r}")
-    return value

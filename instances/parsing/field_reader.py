@@ -19,6 +19,13 @@ class Required:
 REQUIRED: Final = Required()
 
 
+def non_negative_integer(value: Any) -> int:
+    """Return a non-negative 32-bit integer unchanged; raise ValueError for any other value."""
+    if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 2**31:
+        raise ValueError(f"must be a non-negative integer, not {value!r}")
+    return value
+
+
 class Section:
     """A map within a document.
 
@@ -87,14 +94,8 @@ class Section:
         return self._typed(field, str, "a text", usual)
 
     def whole(self, field: str, usual: int | Required = REQUIRED) -> int:
-        """Return a whole number from 0 on."""
-
-        def parse(value: Any) -> int:
-            if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 2**31:
-                raise ValueError(f"must be a non-negative integer, not {value!r}")
-            return value
-
-        found: int = self.given(field, parse, usual)
+        """Return a non-negative integer."""
+        found: int = self.given(field, non_negative_integer, usual)
         return found
 
     def number(self, field: str, usual: float | Required = REQUIRED) -> float:

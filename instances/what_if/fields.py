@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...models.inputs.changes import Changed, Patch, SetField
-    from ...models.kubernetes.meta import KubeObject
 
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
 _TEMPLATED: Final = ("ReplicaSet", "Deployment", "StatefulSet", "Job", "DaemonSet")
@@ -56,7 +55,7 @@ def path_of(text: str) -> list[str | int]:
 def set_field(changed: Changed, change: SetField) -> Changed:
     """Give one field of an object a value."""
     old = find(changed.snapshot, change.target)
-    raw = _raw(old)
+    raw = old.to_manifest()
     _put(raw, path_of(change.path), change.value, change.path)
     return _replaced(changed, old, raw)
 
@@ -64,12 +63,7 @@ def set_field(changed: Changed, change: SetField) -> Changed:
 def patch(changed: Changed, change: Patch) -> Changed:
     """Patch an object."""
     old = find(changed.snapshot, change.target)
-    return _replaced(changed, old, _merged(_raw(old), change.merge))
-
-
-def _raw(item: KubeObject) -> dict[str, Any]:
-    """Return an object as it is written in a manifest."""
-    return item.model_dump(mode="json", by_alias=True, exclude_none=True)
+    return _replaced(changed, old, _merged(old.to_manifest(), change.merge))
 
 
 def _put(raw: Any, path: list[str | int], value: Any, told: str) -> None:

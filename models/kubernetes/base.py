@@ -159,6 +159,10 @@ class KubeModel(BaseModel):
 
     empty_is_absent: ClassVar[frozenset[str]] = frozenset()
 
+    def to_manifest(self) -> dict[str, Any]:
+        """Return the fields as they appear in a JSON manifest."""
+        return self.model_dump(mode="json", by_alias=True, exclude_none=True)
+
     @model_validator(mode="before")
     @classmethod
     def _drop_absent(cls, data: Any) -> Any:

@@ -5,14 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from ..kubernetes.pod import Pod, PodStatus
+from ..kubernetes.pod import Pod
 from .owners import renamed_pod
 from .pod_factory import PodFactory
-from .remade import made_again
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
-    from datetime import datetime
 
     from ..snapshot import Snapshot
 
@@ -48,14 +46,6 @@ def with_replacements(snapshot: Snapshot, pods: Iterable[str]) -> WithReplacemen
             factory.store(factory.with_claims(new, old=pod))
             replacement[pod.key] = new.key
     return WithReplacements(factory.result(), replacement)
-
-
-def recreated(pod: Pod, name: str, now: datetime) -> Pod:
-    """Return the pod that a controller makes in place of another, under a name of its own: it is pending.
-
-    Claims that were made for the other pod are not among its claims' names yet (`with_replacements`).
-    """
-    return renamed_pod(made_again(pod, now), name).model_copy(update={"status": PodStatus(phase="Pending")})
 
 
 def _free_name(pod: Pod, taken: set[str]) -> str:

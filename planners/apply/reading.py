@@ -26,27 +26,8 @@ _OF_THE_CLUSTER = ("Node", "PersistentVolume")
 _DUMP = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 
 
-def read_plan(path: str, scheduler: str | None = None) -> tuple[str, Plan]:
-    """Return the file's name and the plan that it holds.
-
-    Parameters
-    ----------
-    path : str
-        A file of JSON or YAML, gzip or not, `-` for standard input: a plan, or a comparison.
-    scheduler : str, optional
-        `optimal` or `greedy`: which plan of a comparison; a plan by itself must be this scheduler's.
-
-    Raises
-    ------
-    InputError
-        For what is no plan, or one that may not or cannot be carried out.
-    """
-    file, document = read_answer(path)
-    return file, plan_in(file, document, scheduler)
-
-
 def read_answer(path: str) -> tuple[str, dict[str, Any]]:
-    """Return a file's name and its document."""
+    """Return the name and document of a JSON or YAML file, optionally gzipped; `-` is standard input."""
     file, document = load_document(path, _WANTED)
     check_version(file, document)
     if not isinstance(document, dict):
@@ -55,7 +36,18 @@ def read_answer(path: str) -> tuple[str, dict[str, Any]]:
 
 
 def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
-    """Return the plan of a document; see `read_plan`."""
+    """Return the plan in a plan or comparison document.
+
+    Parameters
+    ----------
+    scheduler : str, optional
+        `optimal` or `greedy`. Selects the plan of a comparison; a single plan must be this scheduler's.
+
+    Raises
+    ------
+    InputError
+        If the document is not a plan, or the plan cannot be applied.
+    """
     if "before" in document and "after" in document:
         raise InputError(file, "", "", "is a comparison of two releases, and its plans cannot be applied")
     if "hindsight" in document:

@@ -33,7 +33,7 @@ def requests_of(plan: Plan) -> list[Request]:
     Parameters
     ----------
     plan : Plan
-        One that `read_plan` lets through.
+        A plan that `plan_in` accepts.
     """
     return list(_Applied(plan).requests())
 

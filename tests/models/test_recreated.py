@@ -5,7 +5,7 @@ from support.devices import claim as device_claim
 from support.devices import template, user
 from support.storage import claim as volume_claim
 
-from kubestow.models.lifecycle.recreated import recreated, with_replacements
+from kubestow.models.lifecycle.recreated import with_replacements
 
 RUNNING = (
     pod("p")
@@ -23,11 +23,11 @@ RUNNING = (
 
 def test_the_new_pod_asks_for_what_the_old_one_did_and_has_no_node():
     old = RUNNING.build()
-    new = recreated(old, "q", NOW)
+    new = with_replacements(cluster(RUNNING), {"default/p"}).snapshot.pods[-1]
     assert new.spec == old.spec.model_copy(update={"node_name": None})
     assert new.metadata.labels == old.metadata.labels
     assert new.metadata.owner_references == old.metadata.owner_references
-    assert (new.key, new.metadata.creation_timestamp) == ("default/q", NOW)
+    assert (new.key, new.metadata.creation_timestamp) == ("default/p-moved", NOW)
     assert (new.status.phase, new.status.nominated_node_name, new.status.start_time) == (
         "Pending",
         None,

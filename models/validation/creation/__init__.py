@@ -28,7 +28,6 @@ from .pod import new_pod_faults
 from .policy import new_budget_faults
 from .resource_api import new_claim_faults, new_claim_template_faults, new_device_class_faults
 from .scheduling import (
-    new_composite_pod_group_faults,
     new_pod_group_faults,
     new_priority_class_faults,
     new_workload_faults,
@@ -52,7 +51,7 @@ NEW_RULES: dict[str, Callable[[Any], Faults]] = {
     "PodDisruptionBudget": new_budget_faults,
     "Workload": new_workload_faults,
     "PodGroup": new_pod_group_faults,
-    "CompositePodGroup": new_composite_pod_group_faults,
+    "CompositePodGroup": new_pod_group_faults,
     "ResourceSlice": new_slice_faults,
     "ResourceClaim": new_claim_faults,
     "ResourceClaimTemplate": new_claim_template_faults,

@@ -77,13 +77,7 @@ def _place_faults(spec: PodGroupSpec) -> Faults:
     yield from spelled(parent, object_name, "spec.parentCompositePodGroupName")
 
 
-def new_pod_group_faults(item: PodGroup) -> Faults:
-    """Find faults of a new pod group."""
-    yield from _place_faults(item.spec)
-    yield from _group_faults(item.spec, "spec")
-
-
-def new_composite_pod_group_faults(item: CompositePodGroup) -> Faults:
-    """Find faults of a new group of groups."""
+def new_pod_group_faults(item: PodGroup | CompositePodGroup) -> Faults:
+    """Find faults of a new PodGroup or CompositePodGroup."""
     yield from _place_faults(item.spec)
     yield from _group_faults(item.spec, "spec")

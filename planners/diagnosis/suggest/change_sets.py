@@ -24,7 +24,6 @@ def change_set_of(
     steps: Iterable[Step],
     name: str,
     node_groups: tuple[Mapping[str, Any], ...] = (),
-    title: str = "",
 ) -> ChangeSet:
     """Return steps as changes: patches first, then what is more than a field."""
     chosen = list(steps)
@@ -32,7 +31,6 @@ def change_set_of(
     adds_nodes = any("addNodes" in change.document() for change in changes)
     return ChangeSet(
         name=name,
-        title=title,
         node_groups=node_groups if adds_nodes else (),
         changes=(*_patches(snapshot, changed_fields(snapshot, chosen)), *changes),
     )
@@ -53,11 +51,7 @@ def _patches(before: Snapshot, after: Snapshot) -> Iterator[Patch]:
             continue
         for one, other in zip(old, new, strict=True):
             if one is not other and isinstance(one, KubeObject) and one != other:
-                yield Patch(f"{one.kind}/{one.key}", difference(_raw(one), _raw(other)))
-
-
-def _raw(item: KubeObject) -> dict[str, Any]:
-    return item.model_dump(mode="json", by_alias=True, exclude_none=True)
+                yield Patch(f"{one.kind}/{one.key}", difference(one.to_manifest(), other.to_manifest()))
 
 
 def difference(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:

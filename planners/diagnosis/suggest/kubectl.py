@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ....models.inputs.changes import Change, ChangeSet
     from ....models.kubernetes.meta import KubeObject
-    from ....models.kubernetes.pod import Pod, PodSpec
+    from ....models.kubernetes.pod import Pod
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
 
@@ -146,13 +146,13 @@ def _pod(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]
     requests = [
         f"-c {_name(container)} --requests={quote(asked)}" for container, asked in _amounts(pod, spec)
     ]
-    admitted, owner, controller = _raw(pod.spec), owner_of(snapshot, pod), pod.metadata.controller
+    admitted, owner, controller = pod.spec.to_manifest(), owner_of(snapshot, pod), pod.metadata.controller
     if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
         if controller:
             yield f"# later pods of {_text(f'{controller.kind}/{controller.name}')} need the toleration too"
         yield _tolerating(pod, admitted["tolerations"], changed["tolerations"])
     elif owner:
-        patch = rebased(changed, as_submitted(admitted), _raw(owner.spec))
+        patch = rebased(changed, as_submitted(admitted), owner.spec.to_manifest())
         yield from _workload(owner.workload, pod, patch, requests)
     elif controller:
         edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
@@ -161,10 +161,6 @@ def _pod(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]
     else:
         patches = (difference(admitted, as_submitted(admitted)), changed)
         yield _replacement(pod, [{"spec": patch} for patch in patches if patch], requests)
-
-
-def _raw(spec: PodSpec) -> dict[str, Any]:
-    return spec.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
 def _object(item: KubeObject) -> str:

@@ -33,7 +33,6 @@ class Master:
     """
 
     def __init__(self, menu: Menu, seed: int) -> None:
-        self._menu = menu
         self._model = cp_model.CpModel()
         self._taken = {step: self._model.new_bool_var(step.text) for step in menu.steps}
         self._solver = cp_solver(seed=seed)

@@ -61,15 +61,12 @@ class Answer:
         A replayed plan that places the pod, where the verdict is YES.
     alone : bool
         Whether the others that wait were not needed to decide it.
-    fault : str
-        Why the verdict is OPEN although a plan was found: it failed its replay.
     """
 
     verdict: Verdict
     cluster: Cluster
     outcome: Outcome
     alone: bool
-    fault: str = ""
 
     @property
     def places(self) -> bool:
@@ -165,9 +162,9 @@ def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -
 def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Answer:
     """Return the answer YES if every step passes the filters once more; a plan that fails shows nothing."""
     run = follow(cluster, outcome.moves, outcome.allocations)
-    fault = run.fault or next(inadmissible(cluster, outcome.moves), "")
-    if not fault and cluster.asked.isdisjoint(outcome.placed):
-        fault = "it does not place the pod"
-    if not fault and not valuate(cluster, outcome, end=run.end).guarded:
-        fault = "a guarded victim violates its budget"
-    return Answer(Verdict.OPEN if fault else Verdict.YES, cluster, outcome, alone, fault)
+    valid = (
+        not (run.fault or next(inadmissible(cluster, outcome.moves), ""))
+        and not cluster.asked.isdisjoint(outcome.placed)
+        and valuate(cluster, outcome, end=run.end).guarded
+    )
+    return Answer(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)

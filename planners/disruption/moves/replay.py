@@ -105,7 +105,6 @@ def follow(
     changes: Sequence[Change | Deallocate],
     closed: Collection[int] = (),
     watch: ProgressListener = unwatched,
-    state: State | None = None,
     *,
     admit: bool = False,
 ) -> Run:
@@ -115,13 +114,11 @@ def follow(
     ----------
     closed : collection of int
         Nodes that take no moved pods from the start.
-    state : State, optional
-        Where to begin, which is changed; without it where the input stands.
     admit : bool
         Whether pods that wait in the input may be bound as well.
     """
     waiting = {i for i in moving.cluster.pending if i not in moving.original} if admit else set()
-    run = _Run(moving, State.initial(moving.cluster) if state is None else state, set(closed), waiting)
+    run = _Run(moving, State.initial(moving.cluster), set(closed), waiting)
     for number, change in enumerate(changes):
         watch("replaying: steps", number, len(changes))
         fault = run.step(change)

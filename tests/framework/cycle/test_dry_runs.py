@@ -14,7 +14,7 @@ from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import DryRuns
-from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt, statuses_of
+from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
 from kubestow.framework.vocabulary.message import fit_error
@@ -56,7 +56,7 @@ class Attempt:
 
     def agree(self):
         """Compare node by node, then the choice; return how many nodes were candidates together."""
-        assert self.result.status_counts() == Counter(statuses_of(self.result))
+        assert self.result.status_counts() == Counter(map(self.result.status, self.result.rejected(None)))
         if not len(self.potential):
             return 0
         runs = self.together()

@@ -7,17 +7,13 @@ from support.filtering import Look, written
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
-from kubestow.framework.plugins.dynamic_resources import DynamicResources
-from kubestow.models.kubernetes.config import PluginArgs
 
 
 def waits(*objects):
-    """PreEnqueue and PreFilter say the same."""
+    """Return the message with which PreFilter rejects the pod."""
     look = Look(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
-    status = DynamicResources(look.cluster, PluginArgs()).pre_enqueue(look.pod)
-    text = "" if status is None else written(status)
     refusal = look.framework.filter_all(look.state, look.pod).pre_filter
-    assert text == ("" if refusal is None else written(refusal))
+    text = "" if refusal is None else written(refusal)
     return text.removeprefix("UAU DynamicResources: ")
 
 

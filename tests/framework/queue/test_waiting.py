@@ -126,16 +126,16 @@ class TestInFlight:
     def test_events_are_kept_as_long_as_somebody_needs_them(self):
         queue = Queue(pod("a"), pod("b"))
         queue.add(node("m"))
-        assert queue.queue.n_in_flight_events == 0, "nobody is in flight"
+        assert queue.queue.in_flight_events().total() == 0, "nobody is in flight"
         queue.pop()
         queue.add(HELP)
         queue.pop()
         queue.remove(pod("gone").on("n"))
-        assert queue.queue.n_in_flight_events == 2
+        assert queue.queue.in_flight_events().total() == 2
         queue.done("a")
-        assert queue.queue.n_in_flight_events == 1, "b was popped after the node came"
+        assert queue.queue.in_flight_events().total() == 1, "b was popped after the node came"
         queue.done("b")
-        assert queue.queue.n_in_flight_events == 0
+        assert queue.queue.in_flight_events().total() == 0
 
     def test_the_younger_one_may_come_back_first(self):
         queue = Queue(pod("a"), pod("b"))
@@ -143,7 +143,7 @@ class TestInFlight:
         queue.add(HELP)
         queue.pop()
         queue.done("b")
-        assert queue.queue.n_in_flight_events == 1
+        assert queue.queue.in_flight_events().total() == 1
         assert queue.fail("a", "NodeName").where("a") == "backoff"
 
     def test_events_that_nobody_waits_for_are_not_kept(self):
@@ -151,7 +151,7 @@ class TestInFlight:
         queue = Queue(pod("a"), gates="NodeDeclaredFeatures=false")
         queue.pop()
         queue.change(pod("x").on("n"), pod("x").on("n").terminating())
-        assert queue.queue.n_in_flight_events == 0
+        assert queue.queue.in_flight_events().total() == 0
 
 
 class TestGates:

@@ -108,7 +108,7 @@ def test_no_event_is_kept_for_pods_in_flight():
     queue = Queue(pod("a"), gates=OFF)
     queue.pop()
     queue.add(node("n"))
-    assert queue.queue.n_in_flight_events == 0
+    assert queue.queue.in_flight_events().total() == 0
 
 
 def test_activation_in_flight_counts_as_an_event():

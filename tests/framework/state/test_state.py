@@ -118,7 +118,7 @@ def test_a_copy_is_independent():
     other.nominate(members.pending[0], 1)
     assert (state.node_of[v], state.pods_on(0), state.pod_count.tolist()) == (0, [v], [1, 0])
     assert (other.node_of[v], other.pods_on(0), other.pod_count.tolist()) == (-1, [], [0, 0])
-    assert (state.nominated, other.without_nominations().nominated) == ({}, {})
+    assert state.nominated == {}
 
 
 def test_versions_tell_states_apart():

@@ -10,7 +10,7 @@ from support.applying import cluster_of
 from support.builders import budget, cluster, manifest, node, pod
 
 from kubestow.cli import main
-from kubestow.planners.apply.reading import read_plan
+from kubestow.planners.apply.reading import plan_in, read_answer
 from kubestow.planners.apply.requests import requests_of
 from kubestow.solver.api import solve_both
 
@@ -92,7 +92,7 @@ def test_what_is_no_name_is_a_text_in_the_script(hostile, document, tmp_path):
     (tmp_path / "kubectl").write_text(KUBECTL)
     (tmp_path / "kubectl").chmod(0o755)
     (tmp_path / "plan.sh").write_text(script(spoilt, tmp_path).stdout)
-    _, plan = read_plan(str(tmp_path / "plan.json"))
+    plan = plan_in(*read_answer(str(tmp_path / "plan.json")), None)
     asked = [request for request in requests_of(plan) if request.verb == "get"]
     for number, request in enumerate(asked, 1):
         fields = [value or "" for of in (request.expect or {}).values() for value in of.values()]
