@@ -56,7 +56,7 @@ __all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
 
 
 def encode(problem: Problem, prefer: str = "none", watch: ProgressListener = unwatched) -> Context:
-    """Build the model of a round with every family that it uses; `watch` hears of the families done."""
+    """Build the model of a round with every family that it uses; `watch` receives progress in families."""
     with no_collection():
         ctx = Context(problem)
         for number, encoder in enumerate(ENCODERS):

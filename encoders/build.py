@@ -39,12 +39,12 @@ _PODS_UNHEARD: Final = 1024
 def build_problem(
     cluster: Cluster, watch: ProgressListener = unwatched, mobility: Mobility | None = None
 ) -> Problem:
-    """Group the pods of a round into classes, and find who may leave; `watch` hears of both.
+    """Group a round's pods into classes and find potential victims, reporting progress to `watch`.
 
     Parameters
     ----------
     mobility : Mobility, optional
-        Who may move; nobody is evicted then.
+        The pods that may move; if given, no pod is evicted.
     """
     watch("finding classes: pods")
     state = State.initial(cluster)
@@ -93,9 +93,9 @@ def _apart(
 
 
 def _alike(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
-    """Key of each pod's class: its signature, and its private claims only by what they ask for.
+    """Key of each pod's class: its signature, with private claims compared only by their requests.
 
-    Private claims that ask for the same count together where that stays exact (`may_merge`, `apart`).
+    Private claims with equal requests are counted together if that stays exact (`may_merge`, `apart`).
     """
     if devices is None or devices.apart:
         return lambda i: cluster.pods[i].cls
@@ -147,7 +147,7 @@ def _victim_classes(
     static: dict[Hashable, Bools],
     watch: ProgressListener,
 ) -> tuple[VictimClass, ...]:
-    """Running pods below a preemptor that could come to their node, grouped by what they cost and free.
+    """Running pods that a preemptor could evict, grouped by their cost and the resources they free.
 
     Pods that a limit spares are not among them, and a group that is evicted whole only if there could be a
     preemptor for every member.
@@ -189,7 +189,7 @@ def _victim_classes(
 def _moving_classes(
     cluster: Cluster, state: State, mobility: Mobility, alike: Callable[[int], Hashable]
 ) -> tuple[VictimClass, ...]:
-    """Running pods that may move, grouped by what they free and by the class of what comes in their place."""
+    """Running pods that may move, grouped by the resources they free and their replacement's class."""
     claims = _claims_held(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
     for i, successor in mobility.successors.items():
@@ -203,7 +203,7 @@ def _moving_classes(
 
 
 def _staying_units(cluster: Cluster, highest: Ints, limit: Bools | None) -> frozenset[int]:
-    """Return the groups that are evicted whole or not at all and have a member that no newcomer preempts.
+    """Return the groups that are only evicted as a whole and have a member no pending pod can preempt.
 
     Parameters
     ----------

@@ -63,7 +63,7 @@ def encode(ctx: Context) -> None:
 
 
 def _row(ctx: Context, node: int, asking: Sequence[PodClass], terms: Terms, free: int, label: str) -> None:
-    if node in ctx.bought and free > 0:  # a node that is not bought has no room
+    if node in ctx.bought and free > 0:  # a node that is not bought has no capacity
         terms, free = Terms().extend(terms).add(ctx.bought[node], 1, -free), 0
     args = (ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
     if free >= 0:
@@ -78,7 +78,7 @@ def _served(cls: PodClass, r: int, node: int) -> bool:
 
 
 def heedless(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Whether a class takes room that its own profile does not check and another's does."""
+    """Whether a class uses capacity that its own profile does not check but another's does."""
     unasked = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)
     return any((c.bounded and not cls.bounded) or bool((unasked & (c.request > 0)).any()) for c in others)
 

@@ -14,7 +14,7 @@ For each constrained key k of c, with one literal per domain d, at most one of t
     in[c,k,d]  ->  every running member below that is outside d leaves
     in[g,k',d']  ->  one of the in[c,k,d] that share nodes with d', for every constrained child g of c
 
-The last row is redundant; it tells the search which racks are in which block. A subproblem that lacks some
+The last row is redundant; it gives the search the nesting of racks in blocks. A subproblem that lacks some
 groups of a tree omits the tree's constraints, which the full round enforces.
 
 Source: KEP-6012; docs/reference/groups.md.
@@ -66,7 +66,7 @@ def _whole(problem: Problem, root: Composite) -> bool:
 
 
 def _gains(ctx: Context, group: Group) -> cp_model.IntVar | None:
-    """Give the literal that is true whenever a member of a group is newly placed; None where none can be."""
+    """Give the literal that is true whenever a member of a group is newly placed; None if none can be."""
     if not isinstance(group, Composite):
         return starts(ctx, group) if group.pending else None
     below = [literal for child in group.children if (literal := _gains(ctx, child)) is not None]
@@ -84,7 +84,7 @@ def _stands(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def _new_stands(ctx: Context, group: Group) -> cp_model.IntVar:
-    """Give a literal that may be true only where a group stands."""
+    """Return a literal that may be true only if a group has its quorum."""
     literal = ctx.model.new_bool_var(f"stands[{group.key}]")
     if isinstance(group, Composite):
         present, least = Terms(), group.needed_groups
@@ -111,7 +111,7 @@ def _together(ctx: Context, item: Composite, key: str) -> None:
 
 
 def _nest(ctx: Context, item: Composite, chosen: dict[int, cp_model.IntVar], key: str) -> None:
-    """Tell which domains of the children are in which domains of a group above them."""
+    """Link the domains of the children to the enclosing domains of a group above them."""
     cluster = ctx.problem.cluster
     ids = cluster.domains(key).ids
     for child in item.children:

@@ -1,9 +1,11 @@
 """`desiredCount`: prefer a domain that can also hold the members still to come (KEP-5732).
 
-    shortfall(g) >= desiredCount·starts[g] − members that stand − Σ room[g,n]
+    shortfall(g) >= desiredCount·starts[g] − members on nodes − Σ room[g,n]
     room[g,n] fits beside everything on node n            by resources and pod slots, not by devices;
-                                                          unbounded where the profile filters by neither
+                                                          unbounded if the profile filters by neither
     room[g,n] <= most·in[g,k,domain of n]                            for every required key k
+
+room[g,n] counts the spare places for further members of g on node n.
 
 The same measure of a finished plan is `framework.measures.group_preferences.desired_count_shortfall`.
 """
@@ -87,7 +89,7 @@ def _most(ctx: Context, like: PodClass, node: int) -> int:
 
 
 def _fit_beside(ctx: Context, like: PodClass, node: int, room: Terms) -> None:
-    """Bound the room by what is free beside the pods that the plan puts there."""
+    """Bound the spare places by the capacity that the plan's pods leave free."""
     problem = ctx.problem
     wanted = wanted_room(problem.cluster, like.pod)
     if wanted is None:

@@ -57,7 +57,7 @@ def encode(ctx: Context) -> None:
 
 
 class _Preemptors:
-    """Literals that may be true only if a preempting newcomer of some priority or more comes for a victim."""
+    """Literals that may be true only if a victim has a newly placed preemptor of a minimum priority."""
 
     def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
@@ -148,7 +148,7 @@ class Leaving(NamedTuple):
 
 
 def eviction_tiers(problem: Problem, leaving: Iterable[Leaving]) -> dict[str, Terms]:
-    """Return what each tier of violations and evictions counts, level by level."""
+    """Return the terms of each violation and eviction tier, level by level."""
     broken = {level: Terms() for level in problem.levels}
     gone: dict[tuple[int, int], Terms] = {}
     for v in leaving:

@@ -6,8 +6,7 @@
         + price · new_carriers on nodes without the key
     lowest <= running_left(d') + new_matching(d')        for every domain d'   (0 below minDomains)
 
-The expression is a cost: a solver that minimises it drives `lowest` up and each excess down to what it must
-be.
+The expression is a cost: minimising it drives `lowest` up and each excess down to its true value.
 """
 
 from __future__ import annotations

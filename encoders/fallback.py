@@ -2,7 +2,7 @@
 
     fallback = Σ over constraints, over domains d that receive one of their fallen-back pods, of
                max(0, matching(d) − lowest − maxSkew)
-             + what a fallen-back pod costs on a node without the key: more than any domain could
+             + a penalty, above any domain's cost, for each fallen-back pod on a node without the key
 
 in the end state, with `matching` all pods that count, running or new, and `lowest` their minimum over domains
 (0 below minDomains). A fallen-back constraint is not dropped: it is stated as before, and its violation costs
@@ -43,7 +43,7 @@ def encode(ctx: Context) -> None:
 
 
 def ties(problem: Problem) -> Iterator[Tie]:
-    """Tie what a constraint joins that has fallen back."""
+    """Couple the pods and nodes of a constraint that has fallen back."""
     return ties_of(problem, fallen_back_constraints)
 
 

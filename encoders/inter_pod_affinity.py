@@ -76,7 +76,7 @@ def _domains(ctx: Context, key: str, classes: Iterable[PodClass]) -> Iterator[Bo
 
 
 def _refused_after(problem: Problem, key: str, later: PodClass, earlier: PodClass) -> bool:
-    """Whether `later` fails in a domain of `key` where `earlier` stands already."""
+    """Whether `later` fails in a domain of `key` that already contains `earlier`."""
     cluster = problem.cluster
     return any(
         t.topology_key == key and matches_incoming(cluster, t, earlier.pod)
@@ -221,7 +221,7 @@ def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]
 
 
 def ties(problem: Problem) -> Iterator[Tie]:
-    """Tie the carriers of required terms, pending or evictable, to whatever the terms match."""
+    """Couple the carriers of required terms, pending or evictable, to the pods that the terms match."""
     cluster = problem.cluster
     for cls in problem.classes:
         attracting = required_affinity(cluster, cls.pod)
@@ -243,7 +243,7 @@ def _repelling_victims(problem: Problem) -> dict[AffinityTerm, list[VictimClass]
 
 
 def ties_of(problem: Problem, terms_of: Callable[[Cluster, int], Sequence[AffinityTerm]]) -> Iterator[Tie]:
-    """Tie pending carriers of terms to what each matches.
+    """Couple pending carriers of terms to the pods that each term matches.
 
     Upstream resolves a term's namespaces in two ways, for an incoming pod and for an existing one.
     """

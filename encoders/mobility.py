@@ -59,7 +59,7 @@ class Mobility:
 
     @cached_property
     def distinctions(self) -> dict[int, Hashable]:
-        """What the move rules tell apart in pending pods that look the same to the filters."""
+        """Keys by which the move rules distinguish pending pods that the filters treat equally."""
         rules = self.rules
         jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
         unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy

@@ -42,17 +42,17 @@ if TYPE_CHECKING:
 
 name = names.DEFAULT_PREEMPTION
 
-#: The room of a node in the scaled rows, at most: sums of Booleans stay far below 2^31.
+# The largest capacity of a node in the scaled rows; sums of Booleans stay far below 2^31.
 _GRAINS: Final = 2**16
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: where pods may move."""
+    """Whether the family applies: if pods may move."""
     return problem.mobility is not None
 
 
 def encode(ctx: Context) -> None:
-    """Add the rows of who comes back, the limit, and the tiers of the goal and of the moves."""
+    """Add the rows for replacements, the move limit, and the tiers of the goal and of the moves."""
     problem = ctx.problem
     mobility = problem.mobility
     assert mobility is not None
@@ -116,7 +116,7 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
     free, paid = Terms(), Terms()
     for node in np.flatnonzero(~mobility.kept).tolist():
         literal = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
-        if node in ctx.bought:  # what is bought is paid
+        if node in ctx.bought:  # every purchase is paid for
             ctx.model.add(literal + ctx.bought[node] == 1)
         victims = ctx.problem.victims_on.get(node, ())
         for v in victims:
@@ -139,7 +139,7 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
 
 
 def _room_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal: object) -> None:
-    """Add the rows that tie what stands on a node to whether it is free, scaled."""
+    """Add the scaled rows that link a node's load to whether it is empty."""
     problem = ctx.problem
     classes = [
         c
@@ -171,7 +171,7 @@ def _room_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal:
 
 
 def ties(problem: Problem) -> Iterator[Tie]:
-    """Tie who leaves to what comes in their place; a limit on moves ties them all."""
+    """Couple each moved pod to its replacement; a limit on moves couples them all."""
     if problem.mobility is None:
         return
     for index, victims in leavers_of(problem).items():

@@ -62,7 +62,7 @@ def encode(ctx: Context) -> None:
 
 @dataclass
 class _Row:
-    """What one driver attaches to one node."""
+    """The volumes that one driver attaches to one node."""
 
     ctx: Context
     node: int
@@ -156,7 +156,7 @@ class _Row:
         return literal
 
     def _unchecked(self, identity: tuple[str, str]) -> list[cp_model.IntVar]:
-        """Return literals of newcomers that attach the volume and whose profile has no limit filter."""
+        """Return literals of pending pods that attach the volume and whose profile has no limit filter."""
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
         return [

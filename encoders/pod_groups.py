@@ -100,7 +100,7 @@ def starts(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
-    """Return a literal for each domain of a required key where newcomers may go; at most one is true."""
+    """Return a literal for each required-key domain that pending members can use; at most one is true."""
     return ctx.memo(("in", group.index, key), partial(_chosen_domain, ctx, group, key))
 
 
@@ -151,7 +151,7 @@ def _whole(ctx: Context, group: Group, classes: Sequence[PodClass]) -> None:
 
 
 def _all_or_none(ctx: Context, whole: Sequence[tuple[Group, PodClass]]) -> None:
-    """Add what follows from gangs that come with all their members, a class each, or with none."""
+    """Add implied rows for gangs that have one class each and are placed completely or not at all."""
     alike: dict[tuple[object, ...], list[tuple[Group, PodClass]]] = {}
     for group, cls in whole:
         ctx.model.add(ctx.placed([cls]).expression() <= cls.size * starts(ctx, group))
@@ -171,7 +171,7 @@ def _all_or_none(ctx: Context, whole: Sequence[tuple[Group, PodClass]]) -> None:
 
 
 def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
-    """Bound how many of like gangs start by what their domains have room for; `cls`: the members of one."""
+    """Bound how many equivalent gangs start by their domains' capacity; `cls` is one gang's members."""
     problem, keys = ctx.problem, gangs[0].topology_keys
     most = problem.most_slots
     for r, amount in enumerate(cls.request.tolist()):
@@ -218,7 +218,7 @@ def stay_inside(
     ids: npt.NDArray[np.int32],
     chosen: Mapping[int, cp_model.IntVar],
 ) -> None:
-    """Keep the newcomers of some classes in chosen domains (`ids`: each node's, int32[N])."""
+    """Keep the pending pods of some classes in chosen domains (`ids`: each node's, int32[N])."""
     for cls in classes:
         for node in np.flatnonzero(cls.mask).tolist():
             variable = ctx.count(cls, node)
@@ -234,7 +234,7 @@ def stay_inside(
 def follow(
     ctx: Context, group: Group, ids: npt.NDArray[np.int32], chosen: Mapping[int, cp_model.IntVar]
 ) -> None:
-    """Restrict newcomers to the domain of the running members that stay."""
+    """Restrict newly scheduled members to the domain of the running members that stay."""
     problem = ctx.problem
     running = set(group.running)
     leaving = {p: v for v in problem.victims for p in v.pods if p in running}

@@ -45,7 +45,7 @@ def encode(ctx: Context) -> None:
 
 
 def _beyond(ctx: Context, group: Group, key: str) -> Terms:
-    """Count the domains that a group stands in beyond the first."""
+    """Count the domains that a group occupies beyond the first."""
     problem = ctx.problem
     ids = problem.cluster.domains(key).ids
     classes = classes_of(problem, group)

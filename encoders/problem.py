@@ -61,7 +61,7 @@ class PodClass:
 
     @property
     def pod(self) -> int:
-        """A member that stands for all."""
+        """A representative member."""
         return self.pods[0]
 
     @property
@@ -100,7 +100,7 @@ class VictimClass:
 
     @property
     def pod(self) -> int:
-        """A member that stands for all."""
+        """A representative member."""
         return self.pods[0]
 
     @property
@@ -135,7 +135,7 @@ class Problem:
     _memo: dict[Hashable, Any] = field(default_factory=dict, init=False, repr=False)
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
-        """Return what `make()` returned the first time this key was asked for."""
+        """Return the cached value of a key, calling `make()` on first use."""
         if key not in self._memo:
             self._memo[key] = make()
         return cast("T", self._memo[key])
@@ -164,7 +164,7 @@ class Problem:
 
     @cached_property
     def free_now(self) -> Ints:
-        """Allocatable minus what runs, (R, N); negative where a node is over-committed."""
+        """Allocatable minus the running pods' usage, (R, N); negative on overcommitted nodes."""
         return np.asarray(self.cluster.allocatable - self.state.requested)
 
     @cached_property
@@ -174,7 +174,7 @@ class Problem:
 
     @cached_property
     def most_free(self) -> Ints:
-        """What each node has free once every possible victim has left, (R, N); negative beyond that."""
+        """Each node's free capacity once every possible victim has left, (R, N); may be negative."""
         free = self.free_now.copy()
         for v in self.victims:
             free[:, v.node] += v.usage * v.size
@@ -220,8 +220,8 @@ class Problem:
     ) -> Matching:
         """Evaluate a relation that depends only on namespace and labels, once for each set of labels.
 
-        With ``terminating=False`` pods that terminate in the input are left out, as topology spread has it.
-        `among` is a selector that every related pod matches; its index spares looking at the other pods.
+        With ``terminating=False``, pods that terminate in the input are excluded, as in topology spread.
+        `among` is a selector that every related pod matches; its index avoids scanning the other pods.
         """
         groups = self._by_label_class
         labels = (

@@ -77,11 +77,11 @@ class SpreadGroup:
 
     @property
     def may_count_from_zero(self) -> bool:
-        """Whether there are fewer domains than minDomains where none is bought."""
+        """Whether there are fewer domains than minDomains if none is bought."""
         return self.certain < self.constraint.min_domains
 
     def covers(self, other: SpreadGroup) -> bool:
-        """Whether carriers of the other constraint are held to this one's limit as well."""
+        """Whether carriers of the other constraint are also subject to this one's limit."""
         ours, theirs = self.constraint, other.constraint
         return (
             (theirs.namespace, theirs.topology_key, theirs.selector)
@@ -124,8 +124,8 @@ class SpreadGroup:
         Parameters
         ----------
         totals : sequence of Terms
-            What counts in each domain: a constant and newcomers, whose number is limited. The first are those
-            of domains that are there in any case.
+            The count in each domain: a constant plus a bounded number of newly scheduled pods. Domains that
+            exist regardless of purchases come first.
         fewest : int, optional
             How many these are; all by default.
         """
@@ -162,7 +162,7 @@ class SpreadGroup:
 
 
 def _by_domain(domain_of: npt.NDArray[np.int32], nodes: Bools) -> dict[int, list[int]]:
-    """Divide nodes by domain; those without one are left out."""
+    """Group nodes by domain, omitting those without one."""
     found: dict[int, list[int]] = {}
     chosen = np.flatnonzero(nodes & (domain_of >= 0))
     for node, domain in zip(chosen.tolist(), domain_of[chosen].tolist(), strict=True):
@@ -274,7 +274,7 @@ def _skew_rows(
     counted = Terms().extend(skew).extend(carriers)
     inside = group.members(domain)
     outside = group.bystanders(domain)
-    # Where what runs is within the limit, the row holds by itself as long as no carrier lands.
+    # If the running pods are within the limit, the row holds automatically while no carrier is placed.
     always = running.high <= limit
     if always:
         ctx.at_most(counted, limit, name=label)
@@ -304,7 +304,7 @@ def ties(problem: Problem) -> Iterator[Tie]:
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
-    """Relate each carrier of a hard constraint to what it counts."""
+    """Relate each carrier of a hard constraint to the pods that it counts."""
     for cls in problem.classes:
         for constraint in hard_constraints(problem.cluster, cls.pod):
             counted = problem.select(

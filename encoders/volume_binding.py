@@ -94,7 +94,7 @@ class _Shared:
 
 
 class _Cells:
-    """Volumes by the nodes that reach them and the claims that they suit, and what is taken of each cell."""
+    """Volumes grouped by the nodes that reach them and the claims they match, with each cell's usage."""
 
     def __init__(self, ctx: Context, wishes: dict[Wish, None]) -> None:
         self._ctx = ctx
@@ -114,7 +114,7 @@ class _Cells:
         self._taken = [Terms() for _ in sizes]
 
     def serve(self, wish: Wish, classes: list[tuple[PodClass, int]]) -> None:
-        """Require volumes for the claims of every pod where none can be provisioned."""
+        """Require existing volumes for the pods' claims on nodes where none can be provisioned."""
         ctx = self._ctx
         made = provisioning(ctx.problem.cluster, wish) == 0
         needing = [(cls, n, many) for cls, many in classes for n in np.flatnonzero(cls.mask & ~made).tolist()]
@@ -166,7 +166,7 @@ class _Cells:
 
 
 def ties(problem: Problem) -> Iterator[Tie]:
-    """Tie together the users of each claim that several pods use; what may be bound is order-sensitive."""
+    """Couple the users of each shared claim; claims that may be bound are order-sensitive."""
     class_of = {p: c for c in problem.classes for p in c.pods}
     victim_of = {p: v for v in problem.victims for p in v.pods}
     for users in uses_of(problem.cluster).users.values():

@@ -23,19 +23,19 @@ if TYPE_CHECKING:
 # Pods between two reports of how many are classified.
 _PODS_UNHEARD: Final = 1024
 
-# What stands for the claims of a pod that has some.
+# Placeholder for the claims of a pod that has any.
 _SOME: Final = "some"
 
 
 def build_cluster(
     snapshot: Snapshot, watch: ProgressListener = unwatched, *, like: Cluster | None = None
 ) -> Cluster:
-    """Return the index of a snapshot, with its pods classified; `watch` hears of the pods done.
+    """Return the index of a snapshot, with its pods classified; `watch` receives progress in pods.
 
     Parameters
     ----------
     like : Cluster, optional
-        The index of a snapshot from which this one differs little: what it knows of pods is used again.
+        The index of a similar snapshot, whose parsed pods are reused.
     """
     with no_collection():
         cluster = Cluster(snapshot, watch, like=like)

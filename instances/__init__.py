@@ -1,1 +1,1 @@
-"""Where snapshots come from: manifests and the bundled catalogue."""
+"""Sources of snapshots: manifests and the bundled catalogue."""

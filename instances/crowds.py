@@ -1,4 +1,4 @@
-"""How many pods an input may ask for: ten characters of a replica count may stand for all memory."""
+"""Limits on the number of pods in an input, since a large replica count could exhaust memory."""
 
 from typing import Final
 
@@ -17,7 +17,7 @@ MOST_NODES: Final = 10_000
 
 
 def pods_of(item: KubeObject) -> int:
-    """Return how many pods a workload keeps at a time; 0 for what is no workload."""
+    """Return how many pods a workload keeps at a time; 0 for other objects."""
     if isinstance(item, Job):
         return 1 if item.spec.parallelism is None else item.spec.parallelism
     return item.spec.replicas if isinstance(item, (Deployment, ReplicaSet, StatefulSet)) else 0

@@ -1,7 +1,7 @@
 """The commands that dump a cluster with all that a round depends on; help, README and docs show no others.
 
-The first names kinds that every cluster serves: kubectl prints nothing at all if it is asked for another one.
-The others add to the file what some clusters serve, and add nothing where a cluster does not.
+The first lists the kinds that every cluster serves, because kubectl prints nothing if any requested kind is
+unknown. The others append optional kinds to the file, and append nothing if the cluster lacks them.
 """
 
 from collections.abc import Iterable
@@ -14,7 +14,7 @@ _NOT_SERVED: Final = ("KubeSchedulerConfiguration", "SnapshotInfo")
 _DEVICES: Final = ("ResourceSlice", "ResourceClaim", "ResourceClaimTemplate", "DeviceClass")
 _GROUPS: Final = ("PodGroup", "Workload", "CompositePodGroup")
 _OPTIONAL: Final = (_DEVICES, ("DeviceTaintRule",), *((kind,) for kind in _GROUPS))
-"""Kinds that only some clusters serve, grouped by what is enabled together."""
+"""Kinds that only some clusters serve, grouped by the feature that enables them."""
 
 
 def resource(kind: str) -> str:
@@ -33,7 +33,7 @@ RESOURCES: Final = {kind: resource(kind) for kind in KIND_NAMES if kind not in c
 
 
 DUMP: Final = _get(RESOURCES)
-"""The command that prints what every cluster has."""
+"""The command that prints the kinds that every cluster serves."""
 
 DUMP_TO_FILE: Final = (f"{DUMP} > cluster.json", *(f"{_get(kinds)} >> cluster.json" for kinds in _OPTIONAL))
 """The commands that write every kind that is read to one file."""

@@ -1,4 +1,4 @@
-"""Pending pods for controllers that lack some: what the controller manager would create.
+"""Pending pods for controllers that lack some, as the controller manager would create them.
 
 Deployments, ReplicaSets, StatefulSets and Jobs get the pods that are missing; a DaemonSet's pods depend on
 the nodes and are left to the input. Names are the controller's and a number from 0, so that a run can be

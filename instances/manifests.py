@@ -1,7 +1,7 @@
 """Snapshots from ordinary Kubernetes manifests: files, folders, standard input.
 
-What the API server would have done to the objects on their way in is done here: types and rules are checked,
-defaults are filled in, priorities are resolved, missing budget statuses are computed.
+Objects are processed as the API server would on admission: types and rules are checked, defaults are filled
+in, priorities are resolved, and missing budget statuses are computed.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -60,7 +60,7 @@ def load_snapshot(
     feature_gates : FeatureGates, optional
         Which features are on; all by default.
     watch : ProgressListener
-        Hears of the bytes read and the objects validated.
+        Receives progress in bytes read and objects validated.
 
     Raises
     ------

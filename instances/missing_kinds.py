@@ -1,8 +1,8 @@
 """Notes about kinds of objects that pods name and that an input lacks altogether.
 
-A dump that leaves out a kind reads like a cluster without it: a claim that was not dumped is a claim that
-does not exist, and the pods that use it wait for ever. One object that is missing may be missing in the
-cluster; where all are, the dump is the likelier reason.
+A dump that omits a kind looks like a cluster without it: a claim that was not dumped does not exist, and the
+pods that use it stay pending. A single missing object may really be missing from the cluster; if all are
+missing, an incomplete dump is more likely.
 """
 
 from collections import Counter
@@ -25,7 +25,7 @@ OWNERS: Final = (*_SPREADING, "DaemonSet", "Job")
 
 
 def missing_kinds(snapshot: Snapshot, besides: Collection[str] = ()) -> list[str]:
-    """Return a line for each kind that pods name and the snapshot lacks: how many pods, what follows.
+    """Return a line for each referenced kind that the snapshot lacks, with its pod count and effect.
 
     Parameters
     ----------
@@ -103,7 +103,7 @@ def _line(kind: str, pods: int, consequence: str) -> str:
 
 
 class _Named:
-    """What the pods of a snapshot that have not finished name.
+    """The objects that a snapshot's unfinished pods refer to.
 
     Attributes
     ----------

@@ -23,7 +23,7 @@ def one_object(
     Raises
     ------
     InputError
-        For what the API server would refuse.
+        If the API server would reject the object.
     """
     item = read(model, raw, file)
     check_new(item, file)
@@ -36,7 +36,7 @@ def one_object(
 
 
 def object_in(section: Section, raw: Any, field: str) -> KubeObject | KubeSchedulerConfiguration:
-    """Read an object that stands in a document, at a field of a section; otherwise as `one_object`."""
+    """Read an object embedded in a field of a document's section; otherwise as `one_object`."""
     if not isinstance(raw, dict):
         raise section.fault(field, "is not a Kubernetes object (a map with apiVersion, kind and metadata)")
     for name in ("apiVersion", "kind"):

@@ -1,4 +1,4 @@
-"""Let kube-scheduler profiles stand in for other schedulers."""
+"""Use kube-scheduler profiles as substitutes for other schedulers."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -1,4 +1,4 @@
-"""The objects of files as they stand there, once they are known to be right."""
+"""The objects of files as written, after validation."""
 
 from pathlib import Path
 from typing import Any
@@ -21,13 +21,13 @@ from .parsing.objects import AnyObject, Objects
 def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[dict[str, Any]]:
     """Return the objects in a file or folder without the fields that no model reads, each once.
 
-    At the end there is a SnapshotInfo with the time of the round, since what is dropped may have the newest
+    A SnapshotInfo with the time of the round is appended, because a dropped field may hold the newest
     timestamp.
 
     Raises
     ------
     InputError
-        For what `manifests.load_snapshot` refuses of a single object.
+        If `manifests.load_snapshot` would reject a single object.
     """
     by_key: dict[tuple[str, str], dict[str, Any]] = {}
 
@@ -52,7 +52,7 @@ def raw_objects(path: str | Path, watch: ProgressListener = unwatched) -> list[d
 
 
 def plain(value: Any) -> Any:
-    """Return a value as JSON has it: a number of YAML that is a quantity is the text that stood there."""
+    """Return a JSON value; a YAML number that is a quantity keeps its original spelling, as a string."""
     if isinstance(value, dict):
         return {key: plain(item) for key, item in value.items()}
     if isinstance(value, list):

@@ -143,7 +143,7 @@ def _newest(objects: Any) -> datetime:
 
 
 class _Reader:
-    """Reads parts of a document and tells where a fault stands."""
+    """Reads parts of a document and reports the location of a fault."""
 
     def __init__(self, file: str, place: str) -> None:
         self.file = file
@@ -165,7 +165,7 @@ class _Reader:
         return value
 
     def time(self, raw: Mapping[str, Any], field: str) -> datetime | None:
-        """Return a time in RFC 3339, None where there is none."""
+        """Return a time in RFC 3339, None if there is none."""
         value = raw.get(field)
         if value is None:
             return None

@@ -1,4 +1,4 @@
-"""What steps cost, from a file (docs/suggest.md has the format)."""
+"""Step costs from a file (docs/suggest.md has the format)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _HIGHEST: Final = 1000
 
 
 def load_costs(path: str | Path) -> StepCosts:
-    """Read a file of costs and limits of steps; what it does not name keeps its default.
+    """Read a file of step costs and limits; omitted entries keep their defaults.
 
     Raises
     ------
@@ -53,7 +53,7 @@ def load_costs(path: str | Path) -> StepCosts:
 
 
 class _Price(NamedTuple):
-    """The cost of a kind of step; None where no step of it is taken."""
+    """The cost of a kind of step; None if that kind is disabled."""
 
     cost: int | None
 

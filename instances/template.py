@@ -1,4 +1,4 @@
-"""What `kubestow fit` copies: a pod or a workload's pod, from a file or the instance, with its gang."""
+"""The template of `kubestow fit`: a pod or a workload's pod, from a file or the instance, with its gang."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     Raises
     ------
     KubestowError
-        Where there is no such pod, or it is a member of a group that is no gang.
+        If there is no such pod, or it is a member of a group that is no gang.
     """
     found = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
     if not found and names_kind(name):
@@ -153,13 +153,13 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
 
 
 def _group_of(pod: Pod) -> str:
-    """Return the key of the PodGroup that a pod names; empty where it names none."""
+    """Return the key of the PodGroup that a pod names; empty if it names none."""
     member_of = pod.spec.scheduling_group
     return "" if member_of is None else f"{pod.namespace}/{member_of.pod_group_name}"
 
 
 def _require_made(name: str, pod: Pod, snapshot: Snapshot) -> None:
-    """Refuse a pod of which a copy would never have its claims: what they are made from is not there."""
+    """Reject a pod whose copies could never get their claims, because a claim template is missing."""
     templates = {item.key for item in snapshot.resource_claim_templates}
     for number, entry in enumerate(pod.spec.resource_claims):
         wanted = entry.resource_claim_template_name

@@ -1,12 +1,12 @@
-"""A trace of SimKube as a round: what there is at one time, or all that ever came.
+"""A SimKube trace as a round: the objects at one time, or all objects ever applied.
 
-The trace has no nodes of its own; the round's cluster comes beside it. Decided here:
+The trace has no nodes, so the round's cluster is supplied separately. The conversion follows these rules:
 
-- All pods wait: where they ran is another cluster's affair. A round is the whole cluster, packed anew.
-- At a time there is what was applied until then and not deleted, in its last version, without the pods of no
-  workload that were over by then.
-- The whole trace as one batch has all that was ever applied, in its last version, whatever was deleted.
-- Workloads have the pods that they lack (`expand`); DaemonSets, whose pods depend on nodes, have none.
+- All pods are pending, since they ran on another cluster. A round repacks the whole cluster.
+- A round at one time has the last version of each object applied until then and not deleted, except for
+  finished pods that belong to no workload.
+- The whole trace as one batch has the last version of each object ever applied, even if it was deleted.
+- Workloads get their missing pods (`expand`); DaemonSets, whose pods depend on nodes, get none.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 
 class Scanned(NamedTuple):
-    """What a trace is, without its objects.
+    """The metadata of a trace, without its objects.
 
     Attributes
     ----------
@@ -49,7 +49,7 @@ class Scanned(NamedTuple):
 
 
 class TraceObjects(NamedTuple):
-    """What a trace brings to a round.
+    """The objects that a trace contributes to a round.
 
     Attributes
     ----------
@@ -73,7 +73,7 @@ def scan(path: Path) -> Scanned:
     Raises
     ------
     InputError
-        Where it is no trace of version 2.
+        If it is not a version 2 trace.
     KubestowError
         Without the extra `traces`.
     """
@@ -86,7 +86,7 @@ def scan(path: Path) -> Scanned:
 
 
 def objects_at(path: Path, at: int | None, content: bytes | None = None) -> TraceObjects:
-    """Read what a trace has at a time, or all of it.
+    """Read the objects of a trace at one time, or all of them.
 
     Parameters
     ----------
@@ -101,7 +101,7 @@ def objects_at(path: Path, at: int | None, content: bytes | None = None) -> Trac
         reader = TraceReader(str(path), hashed)
         for moment in reader.moments():
             if at is not None and moment.at > at:
-                continue  # read on: the hash is of the whole file, and lives stand at its end
+                continue  # the hash covers the whole file, and lifetimes come last
             for item in moment.applied:
                 key = _key(item, str(path))
                 since = there[key].since if key in there else moment.at
@@ -164,7 +164,7 @@ class _Hashed:
         return piece
 
     def digest(self) -> bytes:
-        """Return the hash of the whole file, whatever was asked for so far."""
+        """Return the hash of the whole file, however much was read so far."""
         for _ in iter(lambda: self.read(1 << 20), b""):
             pass
         return self._hash.digest()

@@ -3,8 +3,8 @@
 ::
 
     Exception
-    ├── KubestowError            what a user can cause: one line, exit code 2
-    │   └── InputError           a fault in an input: file, object, field, what would be right
+    ├── KubestowError            a user error: one line, exit code 2
+    │   └── InputError           a fault in an input: file, object, field, remedy
     └── InternalError            a bug in kubestow, exit code 70; carries a dump
         └── BoundContradiction   a bound that a known plan disproves
 
@@ -15,7 +15,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-# What is quoted from an input may be as long as the input.
+# Text quoted from an input may be as long as the input.
 _HALF = 1000
 # Longer than any namespace and name together: of such a word the two ends are enough.
 _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")

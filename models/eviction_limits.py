@@ -38,7 +38,7 @@ class PodSelector:
         Raises
         ------
         ValueError
-            If it is none; the message says what would be right.
+            If it is invalid; the message gives the expected form.
         """
         namespace, colon, labels = text.rpartition(":")
         if colon and (wrong := label_name(namespace)):
@@ -48,7 +48,7 @@ class PodSelector:
                 "the selector is empty; specify labels, such as app=db, or a namespace, such as kube-system:"
             )
         found = cls(labels.strip(), namespace)
-        _ = found._compiled  # what is wrong with it is told now
+        _ = found._compiled  # report its errors now
         return found
 
     @cached_property
@@ -99,7 +99,7 @@ class EvictionLimits:
             raise KubestowError(f"{plan.instance}: limits.neverEvict: {error}") from None
 
     def words(self) -> Limits | None:
-        """Write the limits as documents have them; None where there are none."""
+        """Write the limits as documents have them; None if there are none."""
         if not self:
             return None
         never = tuple(str(pods) for pods in self.never)

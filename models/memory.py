@@ -7,9 +7,9 @@ from contextlib import contextmanager
 
 @contextmanager
 def collection_paused() -> Iterator[None]:
-    """Switch cyclic garbage collection off: a full one may take longer than what it comes amid.
+    """Disable cyclic garbage collection, since a full one may take longer than the work it interrupts.
 
-    What was made meanwhile is young afterwards, as it would be without this.
+    Objects created meanwhile are in the young generation afterwards, as they would be otherwise.
     """
     was_enabled = gc.isenabled()
     gc.disable()

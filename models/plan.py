@@ -209,8 +209,8 @@ class Plan(DocumentModel):
 def asked(steps: Iterable[Step], violating: Container[str | None]) -> list[Step]:
     """Return steps in the order in which an API server is asked.
 
-    Of neighbouring marks those whose budgets honour them come first: the eviction API grants what it is asked
-    for first, and between neighbouring marks no filter is asked.
+    Among consecutive marks, those within their budgets come first: the eviction API grants requests in order,
+    and no filter runs between consecutive marks.
     """
     found: list[Step] = []
     for are_marks, together in groupby(steps, key=lambda step: step.mark is not None):
@@ -254,11 +254,11 @@ class WithoutEvictions(PlanModel):
 
 
 class Hindsight(PlanModel):
-    """What `compare --reschedule` found.
+    """The result of `compare --reschedule`.
 
     `rescheduled` are the running pods treated as pending. The best plan places the `admitted` pods, which are
-    pending today, and leaves out the `displaced`, which run today. Today's running pods use `nodes_used`
-    nodes and fit on `nodes_sufficient`; DaemonSet, mirror and terminating pods do not count.
+    pending today, but not the `displaced`, which run today. Today's running pods use `nodes_used` nodes and
+    fit on `nodes_sufficient`; DaemonSet, mirror and terminating pods do not count.
     """
 
     rescheduled: tuple[str, ...]
@@ -287,7 +287,7 @@ class Comparison(DocumentModel):
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]
-"""What an upgrade means for a pod; the last two are of running pods that only one release evicts."""
+"""The effect of an upgrade on a pod; the last two are for running pods that only one release evicts."""
 
 
 class ChangedTier(PlanModel):

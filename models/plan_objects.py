@@ -14,7 +14,7 @@ from .plan_model import PlanModel
 
 
 class _Touched(PlanModel):
-    """Something that a plan touches; what it has nothing of is left out of the document."""
+    """An object that a plan touches; empty fields are omitted from the document."""
 
     @model_serializer(mode="wrap")
     def _without_nothing(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:

@@ -31,7 +31,7 @@ def parse_selector(text: str) -> CompiledSelector:
     Raises
     ------
     ValueError
-        If it is none; the message says what was found and what would be right.
+        If it is invalid; the message gives the text found and the expected form.
     """
     return compile_requirements(tuple(_Parser(text).requirements()))
 
@@ -105,7 +105,7 @@ class _Parser:
         return value
 
     def _values(self) -> Iterator[str]:
-        """Read a list in brackets; what is missing between two commas is the empty value."""
+        """Parse a parenthesised list; two adjacent commas enclose the empty value."""
         self._expect("(", "'('")
         while True:
             yield "" if self._peek() in (",", ")") else self._value()

@@ -1,7 +1,7 @@
 """A snapshot: every object of one input, admitted and validated, at one instant.
 
-It is what `instances` makes and what `framework` reads.  It holds objects as the API server would have stored
-them and nothing derived from them; derived numbers live in `framework.index.cluster`.
+`instances` builds it and `framework` reads it. It holds objects as the API server would have stored them, and
+nothing derived from them; derived numbers are in `framework.index.cluster`.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ class Snapshot:
     expanded : frozenset of str
         The keys of the pods that `--expand` created.
     weight_by : str
-        What placed pods are weighted by: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
+        The weight of placed pods: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
     ignored : mapping
         The number of objects of each unknown kind.
     notes : tuple of str

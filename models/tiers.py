@@ -77,7 +77,7 @@ _WITHIN = ("weight", "scheduled", "violations", "evicted")
 
 
 def importance(name: str) -> tuple[int, int, int, int]:
-    """Return what tiers of several rounds are sorted by: those of levels, then all others as equals."""
+    """Return a sort key for tiers of several rounds: priority levels first, then all others as equals."""
     match = OF_LEVEL.fullmatch(name)
     if match is None:
         return (1, 0, 0, 0)

@@ -1,6 +1,6 @@
 """Pods and allocated devices after a round, grouped by rack, zone or another domain.
 
-`model_dump(by_alias=True)` is what `kubestow solve --show topology -o json` adds to the plan.
+`kubestow solve --show topology -o json` adds `model_dump(by_alias=True)` to the plan.
 """
 
 from __future__ import annotations

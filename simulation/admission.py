@@ -36,7 +36,7 @@ class Admission:
         The scenario's, for messages.
     gates : FeatureGates
     objects : ObjectStore
-        Where PriorityClasses are looked up.
+        The store in which PriorityClasses are looked up.
     now : callable
         The time.
     """
@@ -124,12 +124,12 @@ class Admission:
         return stored.model_copy(update={"metadata": metadata})
 
     def _blank(self, template: Pod) -> _Admitted:
-        """Return what all pods of a template share."""
+        """Return the fields that all pods of a template share."""
         known = self._admitted(template)
         stored = known.stored
         if known.source is not template:
             stored = template.model_copy(update={"spec": stored.spec})
-        # With the fields told that each pod is about to tell, they need no set of such names each.
+        # Marking these fields as set in advance lets all pods share one set of field names.
         meta = _telling(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
         status = _telling(stored.status, ("conditions", "phase", "start_time"))
         stored = stored.model_copy(update={"metadata": meta, "status": status})
@@ -146,8 +146,8 @@ class Admission:
     def _admitted(self, pod: Pod) -> _Admitted:
         """Return the first pod with a pod's specification, as it came and as it is stored.
 
-        Pods of one template share its specification, and what is made of it, so that they are seen to be
-        alike at once.
+        Pods of one template share its specification and the values derived from it, so their equivalence is
+        cheap to detect.
         """
         if self._groups and _is_old(pod):
             advice = "name a PodGroup in spec.schedulingGroup, or schedule members one by one "
@@ -165,7 +165,7 @@ class Admission:
 
 
 def _telling(part: M, names: Iterable[str]) -> M:
-    """Return a part of an object with some of its fields told, whatever they hold."""
+    """Return a part of an object with some fields marked as explicitly set, regardless of their values."""
     return part.model_copy(update={name: getattr(part, name) for name in names})
 
 

@@ -43,11 +43,11 @@ class Agenda:
         self._entries = 0
 
     def at(self, time: int, action: Callable[..., object], rank: int = USUAL, *arguments: object) -> None:
-        """Schedule a callback at a time (nanoseconds), or now where that has passed; see `after`."""
+        """Schedule a callback at a time (nanoseconds), or now if that has passed; see `after`."""
         self.after(time - self.clock.now, action, rank, *arguments)
 
     def after(self, delay: int, action: Callable[..., object], rank: int = USUAL, *arguments: object) -> None:
-        """Schedule a callback after a delay, or now where that is negative.
+        """Schedule a callback after a delay, or now if that is negative.
 
         Parameters
         ----------

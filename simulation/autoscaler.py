@@ -70,7 +70,7 @@ class _Group:
 
 @dataclass(frozen=True, slots=True)
 class _Option:
-    """What a group would do: how many new nodes for which pods, and how much of them stays unused."""
+    """A node group's scale-up option: the number of new nodes, their pods, and the unused capacity."""
 
     group: _Group
     nodes: int
@@ -91,7 +91,7 @@ class Autoscaler:
     settings : Autoscaler
         The scenario's.
     daemons : Daemons
-        What new nodes have to do without.
+        The DaemonSet overhead on new nodes.
     """
 
     def __init__(self, world: World, settings: Settings, daemons: Daemons) -> None:
@@ -226,7 +226,7 @@ class Autoscaler:
     ) -> tuple[LiveCluster, LiveState]:
         """Return the cluster and the state with more nodes, independent of the given ones.
 
-        The DaemonSets' pods are on the new nodes already: what they ask for is not there for others.
+        The new nodes already hold their DaemonSet pods, whose requests are unavailable to other pods.
         """
         more = cluster.fork()
         placed = state.fork(more)

@@ -21,7 +21,7 @@ from .world import World
 
 
 class ClaimController:
-    """The claim controller, and what a scheduler writes into claims.
+    """The claim controller, and the scheduler's updates to claims.
 
     Parameters
     ----------

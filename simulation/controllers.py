@@ -294,7 +294,7 @@ class Controllers:
         self._world.change(item, item.model_copy(update={"spec": spec.model_copy(update={field: replicas})}))
 
     def delete(self, item: KubeObject) -> None:
-        """Delete a workload, and with it what it owns."""
+        """Delete a workload and the objects it owns."""
         for key in list(self._sets.get(item.key, ())) if item.kind == "Deployment" else ():
             found = self._world.objects.get(ReplicaSet, key)
             if found is not None:

@@ -1,10 +1,9 @@
 """DaemonSets: a pod on every node that takes it.
 
-A node takes one if the template names no other, its labels satisfy the template's nodeSelector and required
-affinity, and its hard taints are tolerated. A pod that runs stays where only a NoSchedule taint has come
-since. Room does not matter: the pod waits for it, by its priority. Each pod is bound to its node by an
-affinity to the node's name, which takes the place of the template's terms. A template that changes holds for
-pods to come.
+A node gets one if the template names no other node, its labels satisfy the template's nodeSelector and
+required affinity, and its hard taints are tolerated. A running pod stays if only a NoSchedule taint was
+added. Free capacity is ignored: the pod waits for it, at its priority. Each pod is tied to its node by an
+affinity to the node's name, which replaces the template's terms. A changed template applies only to new pods.
 
 Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_util.go.
 """
@@ -68,7 +67,7 @@ class Daemons:
         self._of_nodes = world.listeners.add(self._changed, "Node", asleep=not _has_any(world.scenario))
 
     def of(self, node: Node) -> list[Pod]:
-        """Return what the DaemonSets of this moment would put on a node, one pod each."""
+        """Return the pods that the current DaemonSets would put on a node, one each."""
         sets = self._world.objects.all(DaemonSet)
         return [self._world.factory.mutated(pod) for pod in daemons_on(node, sets, self._world.gates)]
 
@@ -184,7 +183,7 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
 
 
 def _spec(item: DaemonSet, node: Node) -> PodSpec:
-    """Return what a set's pod for a node asks for: the node by name, and to tolerate what all daemons do."""
+    """Return the spec of a set's pod for a node, with its node affinity and the daemon tolerations."""
     spec = pinned_to(Pod(spec=item.spec.template.spec), node.name).spec
     more = (*_TOLERATIONS, *((_OF_HOST_NETWORK,) if spec.host_network else ()))
     tolerations = (*spec.tolerations, *(each for each in more if each not in spec.tolerations))

@@ -126,7 +126,7 @@ class Disruptions:
         return counted
 
     def allowed(self, cluster: Cluster) -> tuple[int, ...]:
-        """Return what is left of each budget, by `Budget.index`."""
+        """Return the remaining allowance of each budget, by `Budget.index`."""
         every = budgets(cluster)
         if not every:
             return ()
@@ -134,7 +134,7 @@ class Disruptions:
         return tuple(max(budget.status.disruptions_allowed or 0, 0) for budget in found)
 
     def ledger(self, cluster: Cluster) -> LiveLedger:
-        """Return what is left of the budgets, for preemption.
+        """Return the budgets' remaining allowances, for preemption.
 
         A pod whose disruption is paid for may have ended since, or lost its node: it is no victim any more.
         """
@@ -156,7 +156,7 @@ class Disruptions:
         Returns
         -------
         EvictionResponse
-            Where it is OK the pod terminates now.
+            If it is OK the pod terminates now.
         """
         answer = self._ask(pod)
         self._world.record.metrics.evictions["evict", str(answer.value)] += 1
@@ -189,7 +189,7 @@ class Disruptions:
         return [key for key in self._by_namespace.get(pod.namespace, ()) if pod.key in self._covered[key]]
 
     def breaks(self, pod: Pod) -> bool:
-        """Whether removing a pod now goes beyond what one of its budgets allows."""
+        """Whether removing a pod now would violate one of its budgets."""
         for key in self._covering(pod):
             status = self.budget(key).status
             if pod.name not in status.disrupted_pods and (status.disruptions_allowed or 0) <= 0:
@@ -218,14 +218,14 @@ class Disruptions:
         Returns
         -------
         bool
-            False where the eviction API refused and the victim may not be deleted.
+            False if the eviction API refused and the victim may not be deleted.
         """
         world = self._world
         now = world.pod(pod.key, pod.metadata.uid)
         if now is None or now.is_terminating:
             return True
         if not now.spec.node_name:
-            # It only expected room: that is all it loses.
+            # It was only nominated, so it loses only the nomination.
             world.edit(now, nominated_node_name=None)
             return True
         breaks = self.breaks(now)

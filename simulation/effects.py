@@ -21,7 +21,7 @@ from .claims import ClaimController
 from .disruptions import Disruptions
 from .world import World
 
-# With its time told, a copy with another time needs no set of such names of its own.
+# With the time marked as set, copies with another time share one set of field names.
 _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )
@@ -77,7 +77,7 @@ class Effects:
             )
         if (pod.spec.resource_claims or allocations) and world.follower.reserves_claims(pod):
             self.claims.reserve(pod, allocations)
-        # It does not come back: what its binding tells the queue need not be kept for it.
+        # It does not return to the queue, so the events of its binding need not be kept for it.
         world.queue.done(item)
         world.bind(pod, node, _IS_SCHEDULED)
         return True

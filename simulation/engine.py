@@ -161,7 +161,7 @@ class Simulation:
             return
         old = self.world.objects.get(type(item), item.key)
         if isinstance(item, Pod) and isinstance(old, Pod):
-            # A user's change replaces the spec; what others have added since stays.
+            # A user's change replaces the spec; additions by other components are kept.
             spec = item.spec.model_copy(
                 update={
                     "node_name": old.spec.node_name,

@@ -1,9 +1,8 @@
 """Keeps a cluster index and a state in step with the object store.
 
-Changes are noted when they happen and applied on the next read: all changes since the last one are one
-exchange of nodes at most. A pod takes a slot that an equal pod has left, or a spare one; where there is none,
-as many are added as there are of its kind, so that arrivals cost the same each, however many there are. A pod
-of a new kind has everything indexed anew.
+Changes are recorded when they happen and applied on the next read, with at most one exchange of nodes. A pod
+takes a spare slot, or one that an equivalent pod has left. If there is none, the slots of its kind are
+doubled, which keeps the amortised cost of an arrival constant. A pod of a new kind rebuilds the index.
 """
 
 from collections import Counter
@@ -38,7 +37,7 @@ _CONTROLLERS: Final = frozenset(
     ("ReplicaSet", "StatefulSet", "ReplicationController", "Deployment", "Job", "DaemonSet")
 )
 _INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "PriorityClass"} - _CONTROLLERS
-"""Kinds of which a change means indexing anew; a controller's selector, all that matters, never changes."""
+"""Kinds whose changes rebuild the index. Of a controller only the selector matters, which never changes."""
 
 
 class Step(Enum):
@@ -70,7 +69,7 @@ class Follower:
     shapes : Shapes
         Which pods share slots.
     rebuilds : int
-        How often everything was indexed anew.
+        How often the index was rebuilt.
     revision : int
         Grows with every exchange of nodes and every new index.
     """
@@ -115,7 +114,7 @@ class Follower:
         return profile is None or profile.reserves_claims
 
     def number(self, key: str) -> int:
-        """Return a pod's number; `KeyError` where it plays no part."""
+        """Return a pod's index; `KeyError` if it does not affect scheduling."""
         return self._seats.of[key].i
 
     def plays(self, key: str) -> bool:
@@ -139,7 +138,7 @@ class Follower:
         elif isinstance(item, PodDisruptionBudget):
             self._stale |= not (isinstance(old, PodDisruptionBudget) and new is not None and _same(old, new))
         elif item is not None and item.kind in _INDEXED:
-            # A group's status says nothing to those who are scheduled one by one.
+            # A group's status does not affect pods that are scheduled individually.
             self._stale |= not (_is_group(old) and _is_group(new) and old.spec == new.spec)
 
     def bring(self, key: str, allocations: Mapping[str, Allocation]) -> None:
@@ -148,7 +147,7 @@ class Follower:
             self._brought[key] = allocations
 
     def touch(self, key: str) -> None:
-        """Judge anew what depends on the time (KEP-3990's timeout) for a pod."""
+        """Re-evaluate a pod's time-dependent state (KEP-3990's timeout)."""
         self._dirty_pods[key] = Step.OTHER
 
     def fallen(self, pod: Pod) -> list[str]:
@@ -289,7 +288,7 @@ class Follower:
         self._seats.leave(key)
 
     def _only_status(self, state: LiveState, seat: Seat, pod: Pod) -> bool:
-        """Whether a pod stays on its node, and differs from what is known of it in its status alone."""
+        """Whether a pod stays on its node and differs from its indexed version only in its status."""
         known = seat.pod
         return (
             known is not None
@@ -352,7 +351,7 @@ class Follower:
             if number > 1:
                 spare += [shape] * number
         seats += [_unbound(first[shape]) for shape in spare]
-        # What is left of budgets, and whose disruption is paid for, is asked when it matters.
+        # The budgets' allowances, and the disruptions already charged, are read on demand.
         unpaid = tuple(
             budget.model_copy(update={"status": budget.status.model_copy(update={"disrupted_pods": {}})})
             for budget in self._objects.all(PodDisruptionBudget)

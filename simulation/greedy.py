@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 class GreedyScheduler:
     """Pops pods and tries them.
 
-    A decision is made on the cluster as it is when the pod is popped and takes effect when the cycle is over;
-    what happens in between is in flight.
+    A decision uses the cluster's state when the pod is popped, and takes effect when the cycle ends. Events
+    in between are in flight.
 
     Parameters
     ----------
@@ -96,7 +96,7 @@ class GreedyScheduler:
             world.agenda.after(world.pace.cycle, self._reject, USUAL, item, plugins, message, cycle)
 
     def _cycle(self, cluster: LiveCluster, state: LiveState, i: int) -> Cycle:
-        """Run pod i's cycle; what a pod like it has failed of stands as long as nothing has changed since."""
+        """Run pod i's cycle, reusing an equivalent pod's failure if nothing has changed since."""
         cls = cluster.pods[i].cls
         alone = i not in state.nominated
         allowed = self._disruptions.allowed(cluster)
@@ -116,7 +116,7 @@ class GreedyScheduler:
         return cycle
 
     def _of(self, state: LiveState, allowed: tuple[int, ...]) -> "Hashable":
-        """Return what a cycle that fails depends on, given what is left of each budget."""
+        """Return the cache key of a failed cycle, given each budget's remaining allowance."""
         return self._world.follower.revision, state.version, state.nominations_version, allowed
 
     def _gone(self, item: QueuedPod) -> None:

@@ -16,7 +16,7 @@ _NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason=
 
 
 def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collection[str]) -> None:
-    """Write what became of a group, or of all groups of a tree, that was tried as one.
+    """Write the outcome of a group, or of all groups of a tree, that was tried as a unit.
 
     Parameters
     ----------
@@ -25,7 +25,8 @@ def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collect
     condition : Condition
         That of the group, or of the tree's root.
     bound : collection of str
-        The PodGroups that had members bound, by key: where a tree is placed, its other groups are not.
+        The keys of the PodGroups that had members bound; other groups of a placed tree do not count as
+        placed.
     """
     if isinstance(unit, GroupName):
         group = world.objects.get(PodGroup, unit.key) if not unit.workload else None
@@ -43,7 +44,7 @@ def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collect
 
 
 def _tell(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:
-    """Write one condition; what was scheduled once is not told otherwise later."""
+    """Write one condition; a group that was scheduled once keeps that condition."""
     if isinstance(item, CompositePodGroup):
         condition = condition.model_copy(update={"type": _OF_TREES})
     before = next((c for c in item.status.conditions if c.type == condition.type), None)

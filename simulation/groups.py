@@ -1,10 +1,10 @@
 """Cycles of pod groups, and of trees of them, in time: each is tried as one, on the cluster of the moment.
 
-A popped member brings the others along from wherever they wait, their backoff included. The cycle is that
-of a round (`framework.workload`), on an index made for it; what it means for each member happens when it is
-over. Members whose text is the group's have no rejector: they back off as after an error. The others wait for
-what rejected them, and whoever wakes first brings all along. A group that preempts is not kept out while its
-victims terminate, so that it may be tried, and preempt, again and again.
+A popped member pops the others from any queue, even during their backoff. The cycle is that of a round
+(`framework.workload`), on a dedicated index, and each member's outcome is applied when it ends. Members that
+get the group's message have no rejecting plugin, so they back off as after an error. The others wait for
+their rejecting plugins' events, and the first to be requeued pops the rest. A group that preempts is not
+gated while its victims terminate, so it may be tried, and preempt, repeatedly.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go.
 """
@@ -35,14 +35,14 @@ from .listeners import Whereabouts
 from .snapshots import snapshot_of_store
 
 _MANY: Final = 100
-"""Cycles of one group within one second from which on the reader is told."""
+"""The number of cycles of one group within one second that triggers a note."""
 
 _HELD: Final = PodSchedulingGate(name="simulate.kubestow/held")
 
 
 @dataclass(frozen=True, slots=True)
 class _Decision:
-    """What a cycle decided about one member."""
+    """A cycle's decision for one member."""
 
     item: QueuedPod
     outcome: str
@@ -57,7 +57,7 @@ class _Decision:
 
 @dataclass(frozen=True, slots=True)
 class GroupDecision:
-    """What a cycle decided about a group.
+    """A cycle's decision for a group.
 
     Attributes
     ----------
@@ -67,9 +67,9 @@ class GroupDecision:
     members : tuple of _Decision
         Those of them that were tried.
     victims : tuple of (Pod, Pod)
-        Who leaves, and for whom.
+        The victims, each with its preemptor.
     condition : Condition or None
-        The group's; None where there was no cycle.
+        The group's; None if there was no cycle.
     """
 
     name: UnitName
@@ -134,7 +134,7 @@ class Groups:
         )
 
     def decide(self, item: QueuedPod) -> GroupDecision | None:
-        """Run a cycle of a popped pod's group; None where the pod is to be tried alone.
+        """Run a cycle of a popped pod's group; None if the pod is to be tried alone.
 
         The others are popped too, and are the caller's to give back (`carry_out` does).
         """
@@ -143,7 +143,7 @@ class Groups:
         world, snapshot = self._world, self.snapshot()
         items = {each.key: each for each in self.pull(item)}
         together = frozenset(self._trees.groups(name))
-        # Who is kept out of the queue by something else counts as a member, and is not tried.
+        # A pod that is gated for another reason counts as a member, but is not tried.
         pods = tuple(
             _held(pod) if pod.key not in items and group_name(pod) in together else pod
             for pod in snapshot.pods
@@ -240,9 +240,9 @@ class Groups:
         members : sequence of (QueuedPod, str)
             Each with its node.
         victims : sequence of (Pod, Pod)
-            Who leaves, and for whom.
+            The victims, each with its preemptor.
         plugins : collection of str
-            What is in the members' way.
+            The plugins that rejected the members.
         message : str
         """
         self._world.queue.preempting.update(item.uid for item, _ in members)

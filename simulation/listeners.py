@@ -1,4 +1,4 @@
-"""Which components are told of a change: each says what it listens to, and is asked about nothing else."""
+"""Change notification: each component declares its interests and receives only matching changes."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ Listener = Callable[[KubeObject | None, KubeObject | None], None]
 
 
 class Whereabouts(IntEnum):
-    """Where a pod is after a change."""
+    """The location of a pod after a change."""
 
     WAITING = 0
     ON_NODE = 1
@@ -27,7 +27,7 @@ GONE: Final = Whereabouts.GONE
 
 @dataclass(slots=True)
 class Interest:
-    """What a component listens to; see `Listeners.add`."""
+    """The changes that a component listens to; see `Listeners.add`."""
 
     listener: Listener
     kinds: tuple[str, ...]
@@ -89,7 +89,7 @@ class Listeners:
         self._known_of_pods.clear()
 
     def of(self, item: KubeObject) -> tuple[Listener, ...]:
-        """Return who listens to changes of an object that is no pod."""
+        """Return the listeners for changes of an object other than a pod."""
         place = item.kind, bool(item.metadata.owner_references)
         found = self._known.get(place)
         if found is None:
@@ -102,7 +102,7 @@ class Listeners:
         return found
 
     def of_pod(self, pod: Pod, whereabouts: Whereabouts) -> tuple[Listener, ...]:
-        """Return who listens to a change of a pod, after which it is there."""
+        """Return the listeners for a pod change, given the pod's new location."""
         place = bool(pod.metadata.owner_references), bool(pod.spec.resource_claims), whereabouts
         found = self._known_of_pods.get(place)
         if found is None:

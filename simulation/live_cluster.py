@@ -1,8 +1,8 @@
 """A cluster index and a state that follow a cluster through time.
 
-`Cluster` is made for one instant. Here its nodes can be exchanged in place, at the cost of arrays over nodes;
-what was computed for the old ones is dropped. Pods are *slots*: the pod in a slot can change as long as no
-filter and no score can tell the two apart.
+`Cluster` describes one instant. Here its nodes can be exchanged in place, at the cost of rebuilding the
+per-node arrays and dropping caches for the old nodes. Pods are *slots*: the pod in a slot can be replaced by
+one that no filter or score can distinguish from it.
 """
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
@@ -42,7 +42,7 @@ _OF_PODS = (
     "groups",
     "group of pod",
 )
-"""What is kept by cluster and depends on pods and budgets alone."""
+"""Cluster caches that depend only on pods and budgets."""
 
 _NOT_OF_TAINTS: Final = frozenset(
     (
@@ -62,10 +62,10 @@ _NOT_OF_TAINTS: Final = frozenset(
         "wanted room",
     )
 )
-"""What is kept by cluster and does not depend on hard taints and cordons, or is told of them."""
+"""Cluster caches that do not depend on hard taints and cordons, or are updated when those change."""
 
 _NOT_OF_EACH_POD: Final = _NOT_OF_TAINTS - {*_OF_PODS, "importance"} | {"tolerated", "eligible"}
-"""What is kept by cluster and says nothing of single pods, only of their classes."""
+"""Cluster caches that depend only on pod classes, not on individual pods."""
 
 
 class LiveCluster(Cluster):
@@ -109,10 +109,10 @@ class LiveCluster(Cluster):
         self._forget_nodes()
 
     def change_nodes(self, changed: Mapping[int, Node]) -> bool:
-        """Replace some nodes, by number, by their new versions; return whether pods are to be counted anew.
+        """Replace some nodes, by index, with new versions; return whether pods must be recounted.
 
-        Nodes are cordoned and tainted more often than anything else happens to them, and few things depend
-        on it: then the rest of what is known about nodes stays.
+        Cordons and taints are the most frequent node changes, and little depends on them, so they keep the
+        other node caches.
         """
         if self._only_closed(changed):
             self._recast(changed)
@@ -209,7 +209,7 @@ class LiveCluster(Cluster):
         return [framework for framework in found if framework is not None]
 
     def _forget_nodes(self) -> None:
-        # What does not depend on nodes stays; which of them reach a device does, if there are any devices.
+        # Node-independent caches stay. If there are devices, their reachability depends on nodes.
         self._memo = {
             key: found for key in _OF_PODS if (found := self._memo.get(key, _ABSENT)) is not _ABSENT
         }
@@ -227,7 +227,7 @@ class LiveCluster(Cluster):
         return other
 
     def forget_starts(self) -> None:
-        """Forget what was worked out from the pods' starts."""
+        """Clear the caches derived from the pods' start times."""
         self._memo.pop("importance", None)
 
 
@@ -272,7 +272,7 @@ class LiveState(State):
     def renumber(self, sources: Ints) -> None:
         """Follow an exchange of nodes; pods of nodes that go have left before.
 
-        Where there are volumes or devices, nodes may only come, behind the others.
+        If there are volumes or devices, nodes may only be appended.
 
         Parameters
         ----------
@@ -311,7 +311,7 @@ class LiveState(State):
             self.claims = self.claims.extended(self.cluster)
 
     def grow(self, slots: int) -> None:
-        """Follow the cluster: there are more slots, nobody in them."""
+        """Extend the state to the cluster's new, empty slots."""
         self.node_of = np.concatenate([self.node_of, np.full(slots, -1, dtype=self.node_of.dtype)])
         self.terminating = np.concatenate([self.terminating, np.zeros(slots, dtype=np.bool_)])
         self._counters.follow(self.cluster.unit_of)
@@ -321,7 +321,7 @@ class LiveState(State):
             self.nominations.nominate(i, node)
 
     def forget_counts(self) -> None:
-        """Count anew, and ask about every node anew: nodes have changed."""
+        """Reset the counts and per-node results after nodes have changed."""
         self._counters = Counters(self.cluster.unit_of, len(self.pod_count))
         self.dirty_nodes = DirtyNodes()
 
@@ -340,7 +340,7 @@ class LiveLedger(Ledger):
     ----------
     cluster : Cluster
     allowed : list of int
-        What is left of each budget, by `Budget.index`.
+        The remaining allowance of each budget, by `Budget.index`.
     paid : iterable of int
         Pods whose disruption is paid for.
     """

@@ -29,7 +29,7 @@ class NodePods:
         self._after = after
         self._factory = PodFactory(replace(after, pods=before.pods))
         self._shared: dict[tuple[str, ...], list[Pod]] = {}
-        # Pods without a template in the input, by what they are an instance of, then by node.
+        # Pods without a template in the input, by their origin, then by node.
         self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
         known = {item.key for item in after.daemon_sets}
         for pod in before.pods:

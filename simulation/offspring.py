@@ -1,4 +1,4 @@
-"""The pods of controllers: who belongs to which workload, and new ones from a template.
+"""The pods of controllers: their owning workloads, and new pods from a template.
 
 A pod belongs to the workload that its controller reference names: by API group, kind and name, and by uid
 where both have one. A workload that the cluster never had is another matter than one that was deleted: its
@@ -47,7 +47,7 @@ class Offspring:
         self._templates: dict[tuple[Key, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
 
     def parent(self, item: KubeObject) -> Key | None:
-        """Return the workload of these kinds that controls an object, None where there is none."""
+        """Return the workload of these kinds that controls an object, None if there is none."""
         owner = item.metadata.controller
         model = self._kinds.get(owner.kind) if owner is not None else None
         if owner is None or model is None:
@@ -113,7 +113,7 @@ class Offspring:
         key = (item.kind, item.key), id(template), world.factory
         known = self._templates.get(key)
         if known is None:
-            # One specification for all pods of a template, so that they are seen to be alike at once.
+            # All pods of a template share one specification, so their equivalence is cheap to detect.
             known = self._templates[key] = (
                 template,
                 world.factory.mutated(from_template(item, template, name)),

@@ -3,8 +3,8 @@
 Templates of groups of groups are made into CompositePodGroups, whose children name them as their parent.
 
 A Job's pods name the group of the Workload that refers to the Job, if that has one template. Without such a
-Workload an indexed Job that runs all its completions at once gets a gang of its own, in the releases that
-have it so (gate WorkloadWithJob). A group goes with what it was made for.
+Workload, an indexed Job that runs all its completions at once gets its own gang, in releases with the gate
+WorkloadWithJob. A group is deleted with the object it was created for.
 
 Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """
@@ -57,7 +57,7 @@ class PodGroups:
             self._world.agenda.after(0, lambda: self._make(item.key), LATE)
 
     def of_job(self, job: Job) -> str | None:
-        """Return the name of the PodGroup of a Job's pods, None for none; it is made where it is missing."""
+        """Return the name of the PodGroup of a Job's pods, creating it if missing; None if there is none."""
         if not self._enabled or job.spec.template.spec.scheduling_group is not None:
             return None
         for workload in self._world.objects.all(Workload):
@@ -89,7 +89,7 @@ class PodGroups:
             self._make_tree(workload, tree, None)
 
     def _make_tree(self, workload: Workload, template: CompositePodGroupTemplate, parent: str | None) -> None:
-        """Make a group of groups, then what is below it."""
+        """Create a composite group, then its descendants."""
         name = self._put_one(workload, template, parent)
         for below in template.composite_pod_group_templates:
             self._make_tree(workload, below, name)

@@ -1,6 +1,6 @@
 """The metrics of runs in Prometheus' text format, under upstream's names.
 
-Source: kube-scheduler 1.34.1 metrics/metrics.go. What upstream does not count begins with `kubestow_`.
+Source: kube-scheduler 1.34.1 metrics/metrics.go. Metrics that upstream lacks begin with `kubestow_`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -24,7 +24,7 @@ class _Family(NamedTuple):
 
 
 def prometheus(runs: Mapping[str, Simulation]) -> str:
-    """Return the text for one run, or for several, told apart by the label `scheduler`.
+    """Return the metrics of one run, or of several distinguished by the label `scheduler`.
 
     Parameters
     ----------

@@ -34,10 +34,10 @@ class Record:
     wasted : int
         Attempts that bound nothing.
     evictions, violations, fallbacks : int
-        Pods removed for others (or by drains), those beyond what a budget allowed, and pods bound with a
-        constraint that fell back.
+        The numbers of pods evicted (by preemption or drains), evicted in violation of a budget, and bound
+        with a constraint that fell back.
     notes : list of str
-        What is to be known about the run, each once.
+        Notes about the run, without duplicates.
     """
 
     def __init__(self, clock: VirtualClock) -> None:
@@ -64,13 +64,13 @@ class Record:
             self.sink({"t": round(self._clock.now / SECOND, 9), "event": event, **what})
 
     def note(self, text: str) -> None:
-        """Write down once what is to be known about the run, for its reader."""
+        """Add a note about the run, unless it is already present."""
         if text not in self.notes:
             self.notes.append(text)
             self.write("Note", what=text)
 
     def changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
-        """Write down what a change of an object that is no pod means, where it means anything."""
+        """Record a change of an object other than a pod, if it is relevant."""
         item = new if new is not None else old
         if isinstance(item, Node):
             self._node(old, new)
@@ -79,7 +79,7 @@ class Record:
             self.write(f"{item.kind}{what}", object=item.key)
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
-        """Write down what a change of a pod means, where it means anything."""
+        """Record a change of a pod, if it is relevant."""
         if old is None:
             if new is not None and not new.spec.node_name:
                 self.came(new)
@@ -95,7 +95,7 @@ class Record:
         else:
             self.ran(old, new)
 
-    # What `pod_changed` finds out of most changes of pods, for those who know it beforehand.
+    # Shortcuts of `pod_changed` for callers that already know the kind of change.
 
     def came(self, pod: Pod) -> None:
         """Write down that a new pod waits."""
@@ -124,7 +124,7 @@ class Record:
             self.write("PodFinished", pod=pod.key, node=pod.spec.node_name)
 
     def _write_changes(self, old: Pod, new: Pod) -> None:
-        """Write down what has changed in a pod's status, and that it terminates."""
+        """Record changes to a pod's status, and the start of its termination."""
         before, after = old.status.nominated_node_name, new.status.nominated_node_name
         if before != after and not new.spec.node_name:
             self.write("PodNominated", pod=new.key, node=after)

@@ -1,4 +1,4 @@
-"""Slots of the index that equal pods take one after another: who sits where, and which are free."""
+"""Index slots that equivalent pods use in turn: their current pods, and the free slots."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class Seats:
         return found
 
     def kind(self, shape: Hashable) -> ShapeSeats | None:
-        """Return the slots of a shape, None where there are none."""
+        """Return the slots of a shape, None if there are none."""
         return self._kinds.get(shape)
 
     def take(self, key: str, uid: str, kind: ShapeSeats) -> Seat:

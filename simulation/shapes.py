@@ -1,4 +1,4 @@
-"""Which pods of a simulation no rule can tell apart, so that they share slots of the index.
+"""Equivalence classes of a simulation's pods; equivalent pods share slots of the index.
 
 A pod's shape is its specification without the node, its namespace, labels and controller, and the fallback
 criteria that hold for it now (KEP-3990); pods with volumes or resource claims have shapes of their own.
@@ -27,7 +27,7 @@ _MOST_SPECS: Final = 4096
 
 @dataclass(slots=True)
 class _Spec:
-    """What is known of a specification that many pods share.
+    """Cached properties of a specification that many pods share.
 
     Attributes
     ----------
@@ -35,7 +35,7 @@ class _Spec:
     text : str
         Without the node: equal for equal ones.
     unlike : bool
-        Whether its pods are told apart by their keys.
+        Whether its pods are distinguished by their keys.
     may_fall_back : bool
         Whether a constraint may fall back.
     labels : dict
@@ -85,7 +85,7 @@ class Shapes:
         self._specs: dict[int, _Spec] = {}
 
     def of(self, pod: Pod) -> Hashable:
-        """Return a key that only pods share that no rule can tell apart."""
+        """Return a key that is equal only for pods that no rule can distinguish."""
         spec, metadata = pod.spec, pod.metadata
         found = self._spec(pod)
         labels = metadata.labels
@@ -102,7 +102,7 @@ class Shapes:
         )
 
     def alike(self, old: Pod, new: Pod) -> bool:
-        """Whether two versions of a pod differ in no more than the node and what is judged by the time."""
+        """Whether two versions of a pod differ only in their node and time-dependent state."""
         if old.metadata is not new.metadata:
             if old.metadata.labels != new.metadata.labels:
                 return False
@@ -131,7 +131,7 @@ class Shapes:
     def fallen(self, pod: Pod, *, by_default: bool) -> list[str]:
         """Return the topology keys of a waiting pod's constraints that have fallen back now.
 
-        `by_default` tells that it has a controller or service, so that default constraints hold for it.
+        `by_default` means that it has a controller or service, so default constraints apply.
         """
         constraints = pod.spec.topology_spread_constraints
         if not constraints and by_default:
@@ -140,7 +140,7 @@ class Shapes:
         return [c.topology_key for c in constraints if c.is_hard and falls_back(c.fallback_criteria, held)]
 
     def _spec(self, pod: Pod) -> _Spec:
-        """Return what is known of a pod's specification."""
+        """Return the cached properties of a pod's specification."""
         spec = pod.spec
         found = self._specs.get(id(spec))
         if found is None:

@@ -10,7 +10,7 @@ from .engine import Simulation
 
 
 def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str, Any]:
-    """Return the document of `kubestow simulate`: what came out of each scheduler's run of a scenario."""
+    """Return the document of `kubestow simulate`: the result of each scheduler's run of a scenario."""
     return {
         "scenario": scenario.name,
         "title": scenario.title,
@@ -21,15 +21,15 @@ def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str,
 
 
 def summary(run: Simulation) -> dict[str, Any]:
-    """Return what came out of a run.
+    """Return the result of a run.
 
     Returns
     -------
     dict
         `pods` (created unbound, scheduled, waiting at the end, deleted before that), `timeToSchedule`
-        (seconds from creation to binding: p50, p99, max; null where nothing was scheduled), `attempts`
-        (total, wasted), `evictions`, `violations`, `fallbacks`, `nodeHours`, `rounds` (of an optimal
-        scheduler), `hints` (asked, queue, run), `notes` (what is to be known about the run).
+        (seconds from creation to binding: p50, p99, max; null if nothing was scheduled), `attempts` (total,
+        wasted), `evictions`, `violations`, `fallbacks`, `nodeHours`, `rounds` (of an optimal scheduler),
+        `hints` (asked, queue, run), `notes` (remarks about the run).
     """
     record, counts = run.record, run.world.queue.counts
     waits = sorted(record.waits)

@@ -43,9 +43,9 @@ class World:
     follower : Follower
         The scheduler's index of the cluster.
     record : Record
-        What is written down.
+        The record of the run.
     listeners : Listeners
-        Who is told of changes.
+        The components that are notified of changes.
     """
 
     def __init__(self, scenario: Scenario) -> None:
@@ -167,7 +167,7 @@ class World:
     # -- pods ------------------------------------------------------------
 
     def pod(self, key: str, uid: str = "") -> Pod | None:
-        """Return a pod as it is now, None where it has gone (with a uid: it, and no later one)."""
+        """Return a pod's current version, None if it is gone; with a uid, a later namesake does not count."""
         found = self._pods.get(key)
         if found is None or not uid or found.metadata.uid == uid:
             return found  # as most often
@@ -201,7 +201,7 @@ class World:
         return new
 
     def bind(self, pod: Pod, node: str, condition: Condition) -> None:
-        """Bind a pod that waits, and set a condition of it; it expects room nowhere any more."""
+        """Bind a pending pod, set one of its conditions, and clear its nomination."""
         before = pod.status
         conditions = with_condition(before.conditions, condition, self.now)
         changes: dict[str, Any] = {}
@@ -220,7 +220,7 @@ class World:
             listener(pod, new)
 
     def run(self, pod: Pod) -> None:
-        """Let a pod run that is on a node; nothing happens where it runs already."""
+        """Start a pod that is on a node, unless it is already running."""
         before = pod.status
         changes: dict[str, Any] = {}
         if before.phase != "Running":
@@ -268,7 +268,7 @@ class World:
         self._change_pod(pod, None)
 
     def node(self, name: str) -> Node | None:
-        """Return a node, None where there is none of this name."""
+        """Return a node, None if there is none of this name."""
         return self._nodes.get(name)
 
 

@@ -1,7 +1,7 @@
 """Device assignment for one claim of a pod class on one node.
 
 With `active` pods that have the claim there, for each value v of the attribute that all devices share (one
-part where there is none), each request r, each alternative a of it and each kind of devices κ:
+part if there is none), each request r, each alternative a of it and each kind of devices κ:
 
     Σ_v active[v] = active
     Σ_a taken[v,r,a] = active[v]

@@ -5,7 +5,7 @@
         a user lands on m  ->  C is allocated and its devices are reached from m, or it keeps its old devices
     released[C]  ->  every running pod that has C leaves, and of waiting ones it is one at most (then it may
                      be deallocated, a free step)
-    what all claims together take of devices, capacities and counters: `encoders.devices.sums`
+    total consumption of devices, capacities and counters: `encoders.devices.sums`
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -44,7 +44,7 @@ def applies(problem: Problem) -> bool:
 
 
 def encode(ctx: Context) -> None:
-    """Add the choices, the rows of what devices can give, and the tier `firstAvailable`."""
+    """Add the choices, the device capacity rows, and the tier `firstAvailable`."""
     ranks = Terms()
     devices = ctx.problem.devices
     if devices is not None:
@@ -106,7 +106,7 @@ class _Encoder:
                 self._variables.private[cls.index, node] = choices
 
     def common(self) -> None:
-        """Allocate common claims anew, or keep their devices, and place their users accordingly."""
+        """Reallocate common claims or keep their devices, and place their users accordingly."""
         for key, users in self._devices.common.items():
             users = [i for i in users if i in self._class_of]
             if not users:
@@ -125,7 +125,7 @@ class _Encoder:
             self._limit_consumers(key, classes)
 
     def _allocate(self, key: str, classes: list[PodClass]) -> dict[int, cp_model.IntVar]:
-        """Return a literal for each node that the claim may be allocated for: where its first user lands."""
+        """Return a literal for each node that the claim may be allocated for: that of its first user."""
         ctx = self._ctx
         chosen: dict[int, cp_model.IntVar] = {}
         spec = self._devices.spec(key)

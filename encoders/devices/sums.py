@@ -1,17 +1,17 @@
 """Capacity constraints over all claims: devices, shared capacity and partition counters.
 
     Σ devices of a kind taken <= devices that are free + devices of holders that are released
-    Σ capacity of a shared device taken <= what others leave of it
+    Σ capacity of a shared device taken <= capacity not held by other claims
     Σ counters taken by devices that any claim has <= value
 
 `adminAccess` is excluded, because it consumes nothing. But every allocation, including `adminAccess`, needs
 enough counters and capacity at its step:
 
-    the pod's own devices + what is held from before and stays held <= value
+    the pod's own devices + retained allocations <= value
 
 A request for all devices skips a shared device only if it is full, so the final state satisfies:
 
-    spared  ->  Σ capacity taken + what was held before > capacity − what the request asks for
+    spared  ->  Σ capacity taken + capacity held before > capacity − requested amount
 
 Amounts are fractions; each row is scaled by their common denominator to stay exact. An overcommitted resource
 rejects only claims that request it.
@@ -86,7 +86,7 @@ class _Sums:
     # -- capacities --
 
     def capacities(self) -> None:
-        """Keep what is taken of a shared device within each of its capacities."""
+        """Keep the consumption of a shared device within each of its capacities."""
         takers: dict[int, list[Taken]] = {}
         for taken in self._taken:
             if taken.kind.shared:
@@ -107,7 +107,7 @@ class _Sums:
         return {name: item.value for name, item in capacities(device.spec, device.id.driver).items()}
 
     def _given(self, index: int, name: str) -> list[ScaledTerms]:
-        """Return what claims allocated before take of a capacity, as far as they keep it."""
+        """Return the amount of a capacity that earlier allocations still consume."""
         device = self._devices.kinds[index].device
         return [
             (self._kept(key), dict(result.taken).get(name, Fraction(0)))
@@ -128,14 +128,14 @@ class _Sums:
             terms = Terms()
             for count, amount in new:
                 terms.extend(count, -int(amount * scale))
-            # at least one unit more than what would leave enough
+            # at least one unit too much to leave enough
             bound = -(int(most * scale) + 1) - terms.constant
             add_at_most(self._ctx.model, terms.coefficients, terms.variables, terms.uppers, bound, when=full)
             reasons.add(full, 1)
         self._ctx.model.add(reasons.expression() >= spared.pods.expression())
 
     def _room_for_admin(self, brought: Sequence[Choice]) -> None:
-        """Allow `adminAccess` a share only of a device with as much left beside what stays held."""
+        """Allow an `adminAccess` share only if the retained allocations leave enough of the device."""
         every = [taken for choice in brought for taken in choice.taken if taken.kind.shared]
         for kind in {t.kind.index: t.kind for t in every if t.want.admin}.values():
             own = [taken for taken in every if taken.kind is kind]
@@ -146,7 +146,7 @@ class _Sums:
     # -- counters --
 
     def counters(self) -> None:
-        """Keep what partitions take within the counters that they share."""
+        """Keep the consumption of partitions within their shared counters."""
         rows: dict[int, list[ScaledTerms]] = {}
         used: dict[int, list[Terms]] = {}
         for taken in self._taken:
@@ -181,7 +181,7 @@ class _Sums:
         return Terms().add(literal, 1)
 
     def _taken_before(self, number: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
-        """Return what claims allocated before take of a counter, as far as they keep it."""
+        """Return the amount of a counter that earlier allocations still consume."""
         inventory = self._devices.index.inventory
         takers = inventory.counters.takers[number]
         holders: dict[int, list[str]] = {}
@@ -206,7 +206,7 @@ class _Sums:
         return Terms().add(literal, 1)
 
     def _counters_for_admin(self, brought: Sequence[Choice]) -> None:
-        """Allow `adminAccess` partitions only where as much is left beside what stays held."""
+        """Allow `adminAccess` partitions only if the retained allocations leave enough of the counters."""
         every = [t for choice in brought for t in choice.taken if not t.kind.shared]
         asked = {n for t in every if t.want.admin for n, _ in t.kind.device.counters}
         for number in sorted(asked):
@@ -224,7 +224,7 @@ class _Sums:
     def _within(
         self, new: Sequence[ScaledTerms], old: Sequence[ScaledTerms], value: Fraction, label: str
     ) -> None:
-        """Keep a sum within a value; where the old alone exceeds it, as soon as anything new is taken."""
+        """Limit a sum; if existing usage alone exceeds the limit, only once anything new is allocated."""
         new = [(count, amount) for count, amount in new if amount]
         if not new:
             return
@@ -245,7 +245,7 @@ class _Sums:
 
 
 def _amounts(takers: Iterable[Taken], name: str) -> list[ScaledTerms]:
-    """Return what takers take of a capacity."""
+    """Return each consumer's amount of a capacity."""
     found = ((taken.count, _amount(taken.want, taken.kind, name)) for taken in takers)
     return [(count, amount) for count, amount in found if amount]
 

@@ -44,6 +44,6 @@ class DeviceVariables:
 
 
 def device_variables(ctx: Context) -> DeviceVariables | None:
-    """Return the variables of devices, or None where the model has none."""
+    """Return the variables of devices, or None if the model has none."""
     found = ctx.extras.get(names.DYNAMIC_RESOURCES)
     return found if isinstance(found, DeviceVariables) else None

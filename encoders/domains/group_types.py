@@ -46,7 +46,7 @@ class GroupType:
 
     @property
     def first(self) -> Group:
-        """A group that stands for all."""
+        """A representative group."""
         return self.groups[0]
 
     @property

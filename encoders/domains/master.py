@@ -11,7 +11,7 @@ k-th class:
 
 and for each domain D, over the domains d within it:
 
-    Σ request·members[k,d] <= Σ_{n in D} what can be free on n      for every resource, and the pod slots,
+    Σ request·members[k,d] <= Σ_{n in D} most free capacity on n    for every resource, and the pod slots,
                                                                     that its members' profiles look at
     Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)     for every amount a that one of them asks
                                                                     for: only whole pods fit a node
@@ -72,7 +72,7 @@ class DomainMaster:
     single : dict
         Priority -> an upper bound on placed pods outside groups.
     arrivals : list
-        The nodes and the newcomers of each domain, until `refine` has used them.
+        The nodes and the newly scheduled pods of each domain, until `refine` has used them.
     """
 
     problem: Problem
@@ -149,13 +149,13 @@ class DomainMaster:
 
 
 def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
-    """Return what builds the model by domains, several where one of them holds.
+    """Return builders of the domain models; if there are several, they are alternatives.
 
-    None where no group asks for anything.
+    Empty if no group has a constraint.
 
-    Where all groups are below one that has to be in one domain, each of its domains is a model of its own:
-    together these are quicker to search than one. Each is built when it is called for, those with most free
-    cpu first: there a plan is found sooner.
+    If all groups are below one that must be in a single domain, each of its domains gets its own model, which
+    is quicker to search than one combined model. Each is built on demand, those with the most free cpu first,
+    because a plan is found sooner there.
     """
     if not asking(problem):
         return []
@@ -221,9 +221,9 @@ def _by_parent(problem: Problem, kind: GroupType) -> dict[int | None, list[int]]
 
 
 def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[Newcomers]]]:
-    """Add the variables of a type and what ties them to each other; yield its newcomers by domain.
+    """Add a type's variables and their linking rows; yield its newly scheduled pods by domain.
 
-    Groups that come as a whole or not at all need no counts of members.
+    Groups that are placed completely or not at all need no member counts.
     """
     problem, model, kind = master.problem, master.model, master.types[t]
     key = kind.first.key
@@ -270,7 +270,7 @@ def _members(
 
 
 def _domains(problem: Problem, kind: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
-    """Yield the domains that newcomers of a type can reach, with their nodes."""
+    """Yield the domains that the pending pods of a type can reach, with their nodes."""
     cluster = problem.cluster
     ids = joint_domains(cluster, kind.first, *above(cluster, kind.first))
     reach = np.any([cls.limit > 0 for cls in kind.classes], axis=0)

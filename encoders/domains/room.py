@@ -68,7 +68,7 @@ class Room:
     def _claimed(
         self, claim: Claim, newcomers: Sequence[Newcomers], amounts: list[int], bound: int, label: str
     ) -> None:
-        """Bound what the members of a claim take by what is there if the domain is theirs, else by 0."""
+        """Bound the usage of a claim's members by the capacity if the domain is theirs, else by 0."""
         taken = Terms()
         for amount, each in zip(amounts, newcomers, strict=True):
             if amount and each.cls.pod in claim.members:

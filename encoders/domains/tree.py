@@ -1,7 +1,7 @@
 """The constraints of `domains.master` that link groups to their ancestors.
 
 For each CompositePodGroup c with M (`minGroupCount`, 1 without a gang), with the literal stands[c], and
-in[c,D] for each domain D of its required keys that it may be in, where there is more than one:
+in[c,D] for each domain D of its required keys that it may be in, if there is more than one:
 
     Σ_D in[c,D] <= 1
     count[t,d] <= most·Σ in[c,D] over the D that share nodes with d    c the nearest such one above t
@@ -85,12 +85,12 @@ def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]
 
 
 def may_take(problem: Problem, group: Group, nodes: Bools) -> bool:
-    """Whether all running members of a group that nobody may evict are on some nodes."""
+    """Whether all of a group's non-evictable running members are on the given nodes."""
     return all(nodes[problem.state.node_of[i]] for i in group.running if i in problem.staying_pods)
 
 
 def _reach(problem: Problem, item: Composite) -> Bools:
-    """Return the nodes where a pending member below a CompositePodGroup may stand."""
+    """Return the nodes that a pending member below a CompositePodGroup may use."""
     masks = [cls.mask for leaf in item.leaves() for cls in classes_of(problem, leaf)]
     return np.any(masks, axis=0) if masks else np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
 
@@ -137,7 +137,7 @@ class TreeRows:
         self._choose(root, counts)
 
     def _stands(self, item: Composite, standing: Mapping[int, Sequence[Standing]]) -> Terms:
-        """Add the rows of a CompositePodGroup and all below it; return its literal for standing."""
+        """Add the rows of a CompositePodGroup and all below it; return the literal for its quorum."""
         children = Terms()
         for child in item.children:
             if isinstance(child, Composite):
@@ -155,7 +155,7 @@ class TreeRows:
         return Terms().add(stands, 1)
 
     def _choose(self, item: Composite, counts: Mapping[int, Sequence[Count]]) -> list[Count]:
-        """Add the domains of a CompositePodGroup and all below; return what follows those above."""
+        """Add the domains of a CompositePodGroup and all below; return the choices tied to those above."""
         below = [
             each
             for child in item.children

@@ -61,7 +61,7 @@ def may_break(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
 
 
 def _asked(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
-    """Yield what pending pods ask for, each with one node of those that see the same devices."""
+    """Yield the pending pods' requests, each with one of the nodes that see the same devices."""
     cluster = devices.cluster
     nodes = list({id(devices.index.inventory.view(n)): n for n in range(cluster.n_nodes)}.values())
     keys = {key for keys in devices.private.values() for key in keys} | devices.common.keys()

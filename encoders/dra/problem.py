@@ -57,7 +57,7 @@ class DeviceKind:
 
     @property
     def device(self) -> Device:
-        """A device that stands for all."""
+        """A representative device."""
         return self.devices[0]
 
     @property
@@ -106,11 +106,11 @@ class DeviceProblem:
     _most_served: dict[tuple[int, int], int] = field(default_factory=dict)
 
     def spec(self, key: str) -> ClaimSpec:
-        """Return what a claim asks for."""
+        """Return a claim's specification."""
         return self.index.spec(key)
 
     def private_specs(self, pod: int, node: int) -> tuple[ClaimSpec, ...]:
-        """Return what a pod's private claims ask for on a node, its extended resources included."""
+        """Return the specifications of a pod's private claims on a node, including extended resources."""
         specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
         extended = served_resources(self.cluster, pod, node)
         if extended:
@@ -139,10 +139,10 @@ class DeviceProblem:
         return [c.device for c in found if c.device is not None and c.refusal is None]
 
     def every(self, want: Want, node: int) -> tuple[list[Device], list[Device]]:
-        """Return what a want for all devices means on a node: what it must have, what it has if it can.
+        """Return the required and the optional devices of a want for all devices on a node.
 
-        An unshared device belongs to it, held or not; a shared one only while it can give what is asked for.
-        A device that can never give that belongs to neither.
+        An unshared device is included whether or not it is held; a shared one only while it can serve the
+        request. A device that can never serve it is in neither set.
         """
         own: list[Device] = []
         shared: list[Device] = []
@@ -178,7 +178,7 @@ class DeviceProblem:
         return len(self.every(want, view.node)[0]) if want.all_devices else want.count
 
     def usable(self, want: Want, device: Device) -> bool:
-        """Whether taints, gates and capacities let a want have a device at all."""
+        """Whether taints, gates and capacities allow a want to use a device."""
         if device.barred or (device.taints and not tolerated(device.taints, want.tolerations)):
             return False
         return not (device.shared or want.asked) or want.taken(device) is not None
@@ -302,8 +302,9 @@ class DeviceProblem:
 def may_merge(spec: ClaimSpec) -> bool:
     """Whether several pods with such a claim can be counted together without losing exactness.
 
-    Only exact numbers of devices, no more than a claim can hold whatever is chosen, and at most one attribute
-    that all of them share: then every way to hand the counted devices out gives each pod what it asked for.
+    This requires exact device counts, no more than a claim can hold under any choice, and at most one
+    attribute that all of them share. Every distribution of the counted devices then satisfies each pod's
+    requests.
     """
     plain = all(not want.all_devices and not want.admin for r in spec.requests for want in r.wants)
     if sum(max(want.count for want in request.wants) for request in spec.requests) > MOST_RESULTS:

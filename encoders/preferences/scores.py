@@ -61,7 +61,7 @@ def _carried(weight: int, cluster: Cluster, i: int) -> tuple[SpreadConstraint, .
 
 
 def _met(ctx: Context, cls: PodClass, term: AffinityTerm, sign: int) -> Terms:
-    """Pods of the class that stand with another match, bounded on the side that the goal pulls to."""
+    """Pods of the class that share a domain with another match, bounded in the objective's direction."""
     problem = ctx.problem
     cluster = problem.cluster
     ids = cluster.domains(term.topology_key).ids
@@ -89,7 +89,7 @@ def _met(ctx: Context, cls: PodClass, term: AffinityTerm, sign: int) -> Terms:
 
 
 def _matches(ctx: Context, found: Matching, nodes: Bools) -> Terms:
-    """Pods that match in a domain: running ones that stay, and newcomers."""
+    """Pods that match in a domain: running ones that stay, and newly scheduled ones."""
     victims = [v for v in found.victims if nodes[v.node]]
     terms = Terms(constant=int(found.fixed[nodes].sum()) + sum(v.size for v in victims))
     terms.extend(ctx.evicted(victims), -1)

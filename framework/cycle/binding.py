@@ -49,7 +49,7 @@ class Binding:
         self._unwritten = calls(devices, PRE_BIND) and not calls(devices, RESERVE)
 
     def never(self, i: int) -> bool:
-        """Whether pod i can never be bound, whatever else happens."""
+        """Whether pod i can never be bound, in any state."""
         return self._always is not None or self._of_volumes(i) is not None or self._is_left_alone(i)
 
     def _is_left_alone(self, i: int) -> bool:
@@ -64,7 +64,7 @@ class Binding:
         return any(claim.key not in index.given and claim.key not in index.sought for claim in claims)
 
     def refusal(self, state: "State", i: int) -> Status | None:
-        """Return the error in which binding pod i ends; None where it is bound."""
+        """Return the error in which binding pod i ends; None if it is bound."""
         return self._always or self._of_volumes(i) or self._of_claims(state, i)
 
     def _without_state(self) -> Status | None:

@@ -48,11 +48,11 @@ class Ledger:
 
     @property
     def moment(self) -> tuple[int, int]:
-        """What changes with each payment, and is another one for another round's ledger."""
+        """A key that changes with each charge and differs between ledgers."""
         return self._series, len(self._paid)
 
     def charges(self, i: int) -> list[int]:
-        """Return the budgets that evicting pod i would use one of; none where it is paid for already."""
+        """Return the budgets that evicting pod i would use one of; none if it is paid for already."""
         if i in self._paid:
             return []
         name = self._cluster.pods[i].pod.name
@@ -85,7 +85,7 @@ class Ledger:
             self._budget_of = None
 
     def within_limits(self, victims: Iterable[int]) -> bool:
-        """Whether the limits on evictions leave room for victims beside those before."""
+        """Whether the eviction limits allow these victims in addition to earlier ones."""
         return self.allowance is None or self.allowance.takes(victims)
 
     def count(self, victims: Iterable[int]) -> None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .cycle_state import CycleState
 
 _MOST_BYTES: Final = 2**26
-"""What all views of one framework may take together; the ones not used for longest go first."""
+"""Memory limit for all views of one framework; the least recently used are dropped first."""
 
 _BYTES_OF_A_NODE: Final = 17
 
@@ -91,7 +91,7 @@ class ClassView:
         return found
 
     def _sort_in(self, plugin: ScorePlugin, weight: int, i: int, everywhere: Ints) -> None:
-        """Find out what a scorer depends on; what never changes is added up here."""
+        """Classify a scorer by its dependencies, and add up constant scores."""
         if plugin.scope is not Scope.NODE and plugin.is_relative:
             if plugin.may_prefer(i):
                 self.relative.append(plugin)
@@ -142,7 +142,7 @@ class ClassView:
         recast : DirtyNodes
             Nodes that have changed themselves.
         loads : Loads
-            Where answers are looked up that depend on nothing but what nodes offer and what is taken.
+            Cache for results that depend only on a node's allocatable and requested resources.
         """
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
@@ -180,7 +180,7 @@ class ClassView:
         return passes, points
 
     def _note(self, nodes: Iterable[int], answers: Iterable[Points]) -> None:
-        """Write down what a few nodes answered."""
+        """Record the results of a few nodes."""
         size = self._n_nodes
         may, base, order = self._fixed_open_at, self._base_at, self._order_at
         for n, points in zip(nodes, answers, strict=True):
@@ -192,12 +192,12 @@ class ClassView:
         return found
 
     def first(self) -> int | None:
-        """Return the first of the open nodes in `order`, None where there is none."""
+        """Return the first of the open nodes in `order`, None if there is none."""
         n = int(self.order.argmax())
         return n if self._order_at[n] != _LAST else None
 
     def best(self, passed: Bools) -> int | None:
-        """Return the first of some nodes (bool[N]) in `order`, None where there is none."""
+        """Return the first of some nodes (bool[N]) in `order`, None if there is none."""
         n = int(np.where(passed, self.order, _LAST).argmax())
         return n if passed[n] else None
 
@@ -226,12 +226,12 @@ class ClassViews:
         return len(self._views)
 
     def recast(self, nodes: Ints) -> None:
-        """Take note of nodes that have changed themselves, not only what is on them."""
+        """Update nodes whose own fields changed, not only their pods."""
         for n in nodes.tolist():
             self._recast.note(n)
 
     def of(self, cls: int, cycle: "CycleState", state: "State") -> ClassView | None:
-        """Return the view of a class, up to date; None where its filters have to be asked in turn."""
+        """Return the view of a class, up to date; None if its filters have to be asked in turn."""
         if cycle.rejected is not None or cycle.in_turn:
             return None
         view = self._views.pop(cls, None)

@@ -1,7 +1,7 @@
 """One scheduling cycle: filter, score and bind a pod, or else try preemption.
 
 Every tie that kube-scheduler breaks at random goes to the smallest node name, and every node is scored.
-Binding (DefaultBinder) is `apply`, with what DynamicResources has reserved.
+`apply` binds the pod (DefaultBinder), with the devices that DynamicResources reserved.
 
 Source: kube-scheduler 1.34.1 schedule_one.go.
 """
@@ -43,10 +43,10 @@ class Cycle:
     ----------
     pod : int
     result : FilterResult or None
-        The verdicts; None where the nominated node took the pod, or no verdict was reached, or the cycle is
+        The verdicts; None if the nominated node took the pod, or no verdict was reached, or the cycle is
         brief.
     feasible : int64[K]
-        The nodes that passed, in input order; empty where the cycle is brief.
+        The nodes that passed, in input order; empty if the cycle is brief.
     scores : dict of plugin to int64[K]
         Weighted; empty with fewer than two feasible nodes, or where the cycle is brief.
     outcome : str
@@ -106,7 +106,7 @@ class Cycle:
         return total
 
     def message(self, n_nodes: int) -> str:
-        """Write the text of the pod's condition; ask before the state changes. Empty where it was bound."""
+        """Return the pod's condition message, empty if it was bound. Call before the state changes."""
         if self.outcome == "bound":
             return ""
         if self.error or self.result is None:
@@ -173,7 +173,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     if chosen is not None:
         cycle.brief = True
     else:
-        totals = _in_turn(framework, state, cycle)  # where nothing passes, every reason is asked for
+        totals = _in_turn(framework, state, cycle)  # if no node passes, all reasons are needed
         if isinstance(totals, Status):
             chosen = totals
         elif len(cycle.feasible) and not cycle.error:
@@ -186,7 +186,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
 
 
 def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cycle) -> int | Status | None:
-    """Return where the pod goes by what its class knows; None where nothing passes."""
+    """Choose the pod's node from its class's cached results; None if no node passes."""
     i = cycle.pod
     by_order = not view.relative and view.error is None
     if by_order and cycle.within is None:
@@ -204,7 +204,7 @@ def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cy
 
 
 def _in_turn(framework: "Framework", state: "State", cycle: Cycle) -> Ints | Status | None:
-    """Filter and score, and write down every verdict and score; return the totals where they matter."""
+    """Filter and score, recording every verdict and score; return the totals if they matter."""
     i, within = cycle.pod, cycle.within
     result = framework.filter_all(state, i, nominated=True, within=within)
     error = result.error(within)
@@ -224,7 +224,7 @@ def _in_turn(framework: "Framework", state: "State", cycle: Cycle) -> Ints | Sta
 
 
 def complete(framework: "Framework", state: "State", cycle: Cycle) -> None:
-    """Write down the verdicts and scores of a brief cycle; the state must still be what it was."""
+    """Fill in the verdicts and scores of a brief cycle; the state must be unchanged."""
     if cycle.brief:
         _in_turn(framework, state, cycle)
         cycle.brief = False
@@ -260,7 +260,7 @@ def run_post_filter(
         Of a pod that fits nowhere; changed.
     ledger : Ledger
     ineligible : str
-        Why no pod may look for victims by itself, empty where it may.
+        Why no pod may look for victims by itself, empty if it may.
     """
     assert cycle.result is not None
     cycle.keeps_nomination = True

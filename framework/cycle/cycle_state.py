@@ -19,7 +19,7 @@ class CycleState:
     rejected : Status or None
         PreFilter's refusal: it holds for every node.
     entries : list of (plugin, data)
-        The plugins that filter, in order; skipped ones are left out.
+        The filter plugins, in order, excluding skipped ones.
     outside : bool[N] or None
         Nodes that are excluded from filtering.
     in_turn : bool

@@ -87,7 +87,7 @@ class DryRuns:
         self.violations = np.where(self.helps, self._runs.costs[0, nodes], 0)
 
     def _hopeless(self, result: "FilterResult", fits: Bools, plain: Bools) -> Bools:
-        """Return on which of the nodes that have room the preemptor is rejected all the same; bool[K]."""
+        """Return which nodes reject the preemptor although they have enough capacity; bool[K]."""
         state, i, ledger, _, matters = self._attempt
         rejected = np.zeros(len(self._nodes), dtype=np.bool_)
         special = fits & ~plain
@@ -121,7 +121,7 @@ class DryRuns:
 
 
 def _wanted(result: "FilterResult") -> Wanted | None:
-    """Return what the preemptor requests; None where its dry runs are not a matter of room alone."""
+    """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
     cycle = result.cycle
     if cycle.rejected is not None or any(plugin.in_turn for plugin, _ in cycle.entries):
         return None

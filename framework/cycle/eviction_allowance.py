@@ -23,7 +23,7 @@ class EvictionAllowance:
     ----------
     cluster : Cluster
     evictions, violations : int or None
-        How many more there may be of each; None where that is not limited.
+        How many more there may be of each; None if that is not limited.
     left : list of int
         The remaining disruptions of each budget, by `Budget.index`.
     gone : set of int
@@ -38,7 +38,7 @@ class EvictionAllowance:
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "EvictionAllowance":
-        """Return what a round begins with."""
+        """Return the allowance at the start of a round."""
         limits = cluster.snapshot.limits
         return cls(cluster, limits.evictions, limits.violations, [b.allowed for b in budgets(cluster)])
 
@@ -47,7 +47,7 @@ class EvictionAllowance:
         return replace(self, left=list(self.left), gone=set(self.gone))
 
     def takes(self, victims: Iterable[int]) -> bool:
-        """Whether victims may be evicted beside those before; who terminates in the input may always."""
+        """Whether these further victims may be evicted; pods terminating in the input always may."""
         later = self.copy()
         later.spend(victims)
         return all(number is None or number >= 0 for number in (later.evictions, later.violations))

@@ -108,7 +108,7 @@ class FilterResult:
         return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
 
     def error(self, within: NDArray[np.bool_] | None = None) -> str:
-        """Return the text of an attempt that ends in an error, the first node's; empty where none does.
+        """Return the text of an attempt that ends in an error, the first node's; empty if none does.
 
         Parameters
         ----------

@@ -13,9 +13,9 @@ if TYPE_CHECKING:
 
 
 def kind_of(cluster: "Cluster", state: "State", i: int) -> Hashable:
-    """Return a key that is equal for pods that fit on the same nodes while the state is what it is.
+    """Return a key that is equal for pods that fit on the same nodes in the current state.
 
-    They are of one class, or differ only in claims of which none has devices: what those ask for counts.
+    Such pods are of one class, or differ only in unallocated claims with equal requests.
     """
     info = cluster.pods[i]
     asked = _asked(cluster, state, i) if info.pod.spec.resource_claims else None
@@ -23,10 +23,10 @@ def kind_of(cluster: "Cluster", state: "State", i: int) -> Hashable:
 
 
 def _asked(cluster: "Cluster", state: "State", i: int) -> tuple[int, ...] | None:
-    """Return the numbers of what the claims of pod i ask for, in their order.
+    """Return an id for the requests of each of pod i's claims, in order.
 
-    None where more than that counts: a claim is missing, has devices, is reserved or of a group, or devices
-    serve extended resources.
+    None if the requests alone do not decide: a claim is missing, allocated, reserved or owned by a group, or
+    devices serve extended resources.
     """
     index = device_index(cluster)
     if index is None or state.claims is None or requested(cluster, i):

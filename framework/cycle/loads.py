@@ -22,7 +22,7 @@ Answers = tuple[Bools, Ints]
 """For some nodes whether they pass, and their points; bool[K], int64[K]."""
 
 Points = int | None
-"""A node's points, None where it does not pass."""
+"""A node's points, None if it does not pass."""
 
 
 class Loads:

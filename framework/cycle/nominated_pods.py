@@ -46,7 +46,7 @@ class Mattering(NamedTuple):
 
     @classmethod
     def of(cls, cycle: "CycleState") -> "Mattering | None":
-        """Return those of a class; None where only NodeResourcesFit looks at pods."""
+        """Return those of a class; None if only NodeResourcesFit depends on other pods."""
         masks = {
             plugin.name: mask
             for plugin, data in cycle.entries
@@ -120,7 +120,7 @@ class NominatedPods:
         return full
 
     def reject(self, state: "State", by: NDArray[np.int8], verdicts: NDArray[np.uint8]) -> Ints:
-        """Add the nominated pods to what was found without them.
+        """Update a result that was computed without the nominated pods.
 
         Parameters
         ----------
@@ -155,7 +155,7 @@ class NominatedPods:
         return _NONE
 
     def judge_mixed(self, state: "State") -> Judged | None:
-        """Judge the mixed nodes with their nominated pods; None where they must be asked one by one."""
+        """Filter the mixed nodes with their nominated pods; None if they need individual checks."""
         by = np.full(len(self.mixed), PASSED, dtype=np.int8)
         verdicts = np.zeros(len(self.mixed), dtype=np.uint8)
         if self._matters is None or not self.mixed.size:

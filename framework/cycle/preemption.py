@@ -64,7 +64,7 @@ class Preemption:
     failed : dict
         The statuses computed so far for nodes that were tried and failed.
     judged : bool[N]
-        Failed nodes whose status is not yet computed. The remaining nodes were not worth trying.
+        Failed nodes whose status is not yet computed. Preemption cannot help on the remaining nodes.
     retry : callable
         Computes the status of such a node; valid until the state changes.
     """
@@ -77,7 +77,7 @@ class Preemption:
     retry: Callable[[int], Candidate | Status] | None = None
 
     def message(self, n_nodes: int) -> str:
-        """Write why no pod can be evicted for this one; empty where one can.
+        """Write why no pod can be evicted for this one; empty if one can.
 
         Ask before the state changes.
         """
@@ -200,7 +200,7 @@ def _enough(helps: Bools, broken: Ints, found: int, *, clean: bool, wanted: int)
 
 
 def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult) -> str:
-    """Return why pod i may not preempt; empty where it may."""
+    """Return why pod i may not preempt; empty if it may."""
     info = cluster.pods[i]
     if not info.preempts:
         return NEVER
@@ -220,7 +220,7 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
 def dry_run(
     framework: "Framework", state: "State", i: int, n: int, result: FilterResult, ledger: Ledger
 ) -> Candidate | Status:
-    """Find the victims on one node; a status where no eviction there helps."""
+    """Find the victims on one node; a status if no eviction there helps."""
     whole = nodes_with_whole_groups(framework.cluster, state)
     if whole is not None and whole[n]:
         return _dry_run_of_units(framework, state, i, n, result, ledger)
@@ -306,7 +306,7 @@ def _is_guarded(cluster: "Cluster", state: "State", j: int, priority: int) -> bo
 def protected(
     cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, ledger: Ledger
 ) -> frozenset[int]:
-    """Return the pods that must stay: guarded, and beyond what their budgets take; or spared by a limit.
+    """Return the pods that must stay: guarded pods beyond their budgets, and pods spared by a limit.
 
     From the least important up, a guarded pod may go only while each of its budgets has something left after
     all that may go already.

@@ -46,7 +46,7 @@ def hopeless(
     pods, at : int64[M]
         The pods that leave, and the place of each one's node among the nodes.
     plain : bool[K]
-        The nodes where none of the pods that leave matters to other filters than NodeResourcesFit.
+        The nodes on which the departing pods affect no filter except NodeResourcesFit.
 
     Returns
     -------
@@ -87,7 +87,7 @@ def _rejects(
 
 
 def _coming(state: "State", i: int, nodes: Ints, matters: "Mattering | None") -> tuple[Ints, Ints]:
-    """List the pods that matter and that pod i must leave room for, with their nodes' places among some."""
+    """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
     if matters is None or not state.nominated:
         return _NONE, _NONE
     pods, there = state.nominations.among(i, matters.pods)

@@ -43,7 +43,7 @@ class Attempt(NamedTuple):
         The preemptor.
     ledger : Ledger
     wanted : Wanted
-        What it requests.
+        The preemptor's requests.
     matters : Mattering or None
         The pods that matter to its other filters.
     """
@@ -72,20 +72,20 @@ class Leaving:
     breaks: Bools
 
     def on(self, kept: Bools) -> "Leaving":
-        """Return those on some of the nodes (bool[K]), which are numbered anew."""
+        """Return those on a subset of the nodes (bool[K]), with the nodes renumbered."""
         mine = kept[self.at]
         return Leaving(self.pods[mine], (np.cumsum(kept) - 1)[self.at[mine]], self.breaks[mine])
 
 
 class _Tried(NamedTuple):
-    """What room decides about some nodes (K).
+    """The results of capacity-only dry runs on K nodes.
 
     Attributes
     ----------
     plain, fits : bool[K]
         As those of `RoomRuns`.
     leaving : Leaving
-        The pods of lower priority on the plain nodes where the preemptor fits, numbered anew.
+        The lower-priority pods on the plain nodes where the preemptor fits, renumbered.
     gone : bool[M]
         Which of them are victims.
     """
@@ -102,8 +102,8 @@ class RoomRuns:
     Attributes
     ----------
     plain : bool[N]
-        The nodes where none of the pods that could leave matters to another filter, is guarded or spared, or
-        is under two budgets.
+        The nodes on which no potential victim affects another filter, is guarded or spared, or is under two
+        budgets.
     fits : bool[N]
         Nodes that have lower-priority pods and fit the preemptor without them.
     evicts : bool[N]
@@ -124,7 +124,7 @@ class RoomRuns:
         self.costs: Ints = np.zeros((len(CandidateCost._fields), n_nodes), dtype=np.int64)
 
     def learn(self, attempt: Attempt, nodes: Ints) -> None:
-        """Work out what is not known of some nodes (int64[K])."""
+        """Compute the missing results for some nodes (int64[K])."""
         self._forget(attempt.state, attempt.ledger)
         new = nodes[~self._known[nodes]]
         if not new.size:
@@ -139,7 +139,7 @@ class RoomRuns:
             self._weigh(attempt.state.cluster, found, tried)
 
     def _forget(self, state: "State", ledger: "Ledger") -> None:
-        """Forget what may have changed."""
+        """Invalidate results that may have changed."""
         logs = (state.dirty_nodes, state.nominations.dirty_nodes)
         changed = [log.since(moment) for log, moment in zip(logs, self._moments, strict=True)]
         if ledger.moment != self._paid:
@@ -261,7 +261,7 @@ def _plain(attempt: Attempt, leaving: Leaving, size: int) -> Bools:
 
 
 def _room(cluster: "Cluster", state: "State", rows: Rows, nodes: Ints) -> tuple[Ints, Ints]:
-    """Return what nodes have left of some resources and of slots for pods; int64[K, R], int64[K]."""
+    """Return the nodes' free resources and free pod slots; int64[K, R], int64[K]."""
     free: Ints = block(cluster.allocatable, rows, nodes) - block(state.requested, rows, nodes)
     return free.T.copy(), cluster.allowed_pods[nodes] - state.pod_count[nodes]
 
@@ -281,7 +281,7 @@ def _sums(values: Ints, at: Ints, size: int) -> Ints:
 
 
 def _put_back(leaving: Leaving, usage: Ints, spare: Ints, slots: Ints) -> Bools:
-    """Put pods back while there is room for the preemptor; return which cannot stay.
+    """Reprieve pods while the preemptor still fits; return those that must be evicted.
 
     Parameters
     ----------
@@ -289,7 +289,7 @@ def _put_back(leaving: Leaving, usage: Ints, spare: Ints, slots: Ints) -> Bools:
         M pods on K nodes.
     usage : int64[M, R]
     spare : int64[K, R]
-        What is left beside the preemptor when all are gone.
+        The capacity left after removing all victims and placing the preemptor.
     slots : int64[K]
         Likewise, the preemptor's own among them.
 

@@ -115,7 +115,7 @@ class Framework:
         return cycle
 
     def _settle(self, state: "State", i: int) -> Settled | None:
-        """Run the PreFilter that never changes, once for pods alike; None where it refuses the pod.
+        """Run the constant PreFilters, once for equivalent pods; None if they reject the pod.
 
         A refusal is reported in its turn: another plugin's may come first. Claims are never settled.
         """
@@ -176,7 +176,8 @@ class Framework:
     def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Whether pod i may be bound to one node now: Filter without nominations, Reserve, PreBind.
 
-        The filters' rules count, not what a search of upstream's fails to find (`FilterPlugin.permits`).
+        This applies the filters' rules, even if upstream's search would miss a solution
+        (`FilterPlugin.permits`).
         """
         cycle = self.pre_filter(state, i)
         if cycle.rejected is not None:
@@ -199,7 +200,7 @@ class Framework:
         return self.filter_all(state, i, nominated=nominated).feasible
 
     def binding_error(self, state: "State", i: int) -> Status | None:
-        """Return the error of Reserve or PreBind for pod i, whatever node it was to go to; None for none."""
+        """Return the node-independent Reserve or PreBind error of pod i, or None."""
         return self._binding.refusal(state, i)
 
     def filter_nominated(self, state: "State", i: int, n: int) -> Status:
@@ -210,7 +211,7 @@ class Framework:
         return NodeFilter(self.cluster, state, cycle, n).run(state.nominations.beside(i, n))
 
     def reserve(self, state: "State", i: int, n: int) -> Mapping[str, "Allocation"]:
-        """Run Reserve: return what pod i brings along when it is placed on node n (`State.place`)."""
+        """Run Reserve: return the allocations for placing pod i on node n (`State.place`)."""
         if state.claims is None:
             return NO_ALLOCATIONS
         for plugin, data in self.pre_filter(state, i).entries:
@@ -219,7 +220,7 @@ class Framework:
         return NO_ALLOCATIONS
 
     def free_claim(self, state: "State", i: int, result: FilterResult) -> FreedClaim:
-        """Run DynamicResources' PostFilter: return the claim of pod i to be allocated anew, if any."""
+        """Run DynamicResources' PostFilter: return the claim of pod i to reallocate, if any."""
         for plugin, data in result.cycle.entries:
             if isinstance(plugin, DynamicResources):
                 return plugin.post_filter(data, state, i, result.rejected_by(plugin.name))
@@ -236,7 +237,7 @@ class Framework:
         return self._matters[1]
 
     def view(self, state: "State", i: int) -> ClassView | None:
-        """Return what pod i's class knows of every node; None where its filters are asked in turn."""
+        """Return the per-node results of pod i's class; None if its filters must run individually."""
         return self._views.of(self.cluster.pods[i].cls, self.pre_filter(state, i), state)
 
     def passing(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
@@ -312,7 +313,7 @@ class Framework:
         return total
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Judge anew what hard taints and cordons decide on; they have changed on some nodes.
+        """Update the results that depend on hard taints and cordons, for nodes where they changed.
 
         Soft taints are the same as before, and no spread constraint counts nodes by their taints.
         """
@@ -323,7 +324,7 @@ class Framework:
         self._views.recast(nodes)
 
     def forget_pods(self) -> None:
-        """Forget what was kept by pod: there are more of them, of the same classes."""
+        """Clear the per-pod caches after pods of existing classes were added."""
         self._last = self._matters = None
 
     def static_mask(self, i: int) -> Bools:
@@ -358,7 +359,7 @@ class Framework:
         Returns
         -------
         int64[len(nodes)]
-            Zeros where the profile does not score with the plugin, or where it skips.
+            Zeros if the profile does not score with the plugin, or if it skips.
         """
         for plugin in self._scores:
             if plugin.name == name:

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from ..vocabulary.arrays import Bools
 
 Entries = list[tuple[FilterPlugin, Any]]
-"""Plugins that filter, in order, each with what its PreFilter found."""
+"""The filter plugins, in order, each with its PreFilter result."""
 
 _TO_COME: Final = object()
 
@@ -65,7 +65,7 @@ class Settled:
         return entries, in_turn
 
     def _pattern(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
-        """Return the entries without the data to come, the places of these, and what `with_data` says."""
+        """Return the entries without their variable data, the positions of that data, and `with_data`."""
         learnt = {**self._learnt, **dict.fromkeys(names, _TO_COME)}
         entries = [(plugin, learnt[plugin.name]) for plugin in self._filters if plugin.name in learnt]
         places = [k for k, (_, data) in enumerate(entries) if data is _TO_COME]

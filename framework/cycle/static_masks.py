@@ -1,4 +1,4 @@
-"""Where pods pass the filters of a profile that do not depend on other pods."""
+"""Node masks for the filters of a profile that do not depend on other pods."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast
@@ -54,7 +54,7 @@ class StaticMasks:
         return mask
 
     def forget(self) -> None:
-        """Forget all masks: filters judge nodes anew."""
+        """Clear all masks, so that the filters run again."""
         self._masks.clear()
         self._but_claims.clear()
 

@@ -32,7 +32,7 @@ class Unit:
     Attributes
     ----------
     pods : tuple of int
-        On whatever nodes.
+        On any node.
     priority : int
     grouped : bool
         Whether the pods are those of a group.
@@ -47,7 +47,7 @@ class Unit:
 
     @property
     def rank(self) -> tuple[int, bool, int, datetime]:
-        """What units are sorted by, the most important first."""
+        """The sort key of a unit, most important first."""
         return (-self.priority, not self.grouped, -len(self.pods) if self.grouped else 0, self.start)
 
 
@@ -86,7 +86,7 @@ def _unit(cluster: "Cluster", state: "State", group: Group) -> Unit:
 
 
 def _whole_group(cluster: "Cluster", j: int) -> Group | None:
-    """Return the group that pod j is evicted with, None where it is evicted by itself."""
+    """Return the group that pod j is evicted with, None if it is evicted by itself."""
     if not cluster.release.whole_groups:
         return None
     group = group_of(cluster, j)

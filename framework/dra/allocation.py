@@ -40,7 +40,7 @@ class Result:
     share : str
         The id of its share of a device that several allocations hold; empty for a device of its own.
     taken : tuple of (str, Fraction)
-        What it takes of the device's capacities, by full name.
+        The amount consumed of each of the device's capacities, by full name.
     """
 
     request: str
@@ -69,7 +69,7 @@ class Allocation:
 
     @property
     def node(self) -> str | None:
-        """The one node from which the devices are reached, where there is only one by name."""
+        """The one node from which the devices are reached, if there is only one by name."""
         if self.selector is None:
             return None
         terms = self.selector.node_selector_terms
@@ -120,7 +120,7 @@ def read(model: api.AllocationResult, *, failed: bool = False) -> Allocation:
 
 
 def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
-    """Make an allocation of what was chosen.
+    """Build an allocation from the chosen devices.
 
     Parameters
     ----------

@@ -39,7 +39,7 @@ class Answer(NamedTuple):
     verdict : int
         `FITS`, `NO_ROOM`, `TIMEOUT`, `ERROR` or `FAULTY`.
     picks : tuple of tuple of Pick
-        The devices of each claim, where they fit.
+        The devices of each claim, if they fit.
     claim : int
         The place of the claim that an error is about.
     refusal : Refusal or None
@@ -74,7 +74,7 @@ class Answers:
 
     @property
     def permitted(self) -> "Answers":
-        """What the rules alone allow: the same where the release loses no counters on its way."""
+        """The result under the rules alone; the same if the release's search loses no counters."""
         if not self._manner.lost_counters:
             return self
         if self._permitted is None:
@@ -100,7 +100,7 @@ class Answers:
         return self._verdicts
 
     def exhausted(self, claims: "ClaimState", n: int) -> list[tuple[str, Fraction, Fraction]]:
-        """Return the counters that alone keep the claims from node n: label, value, what is left."""
+        """Return the counters that alone exclude node n for the claims: label, value, remainder."""
         inventory = self._inventory
         view, counters = inventory.view(n), inventory.counters
         found = []

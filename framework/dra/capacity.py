@@ -1,7 +1,7 @@
 """How much of a device's capacities a request takes (consumable capacity, KEP-5075).
 
-For each capacity of the device: the amount asked for, rounded up to what the capacity's policy allows; where
-nothing is asked for, the policy's default, else all of it.
+For each capacity of the device, a request consumes the requested amount, rounded up according to the
+capacity's policy. Without a requested amount it consumes the policy's default, or else the whole capacity.
 
     range:  max(min, min + step * ceil((asked - min) / step)), at most max
     values: the smallest listed value that is not below
@@ -20,7 +20,7 @@ Amounts = dict[str, Fraction]
 
 
 def rounded(asked: Fraction | None, capacity: api.DeviceCapacity) -> Fraction | None:
-    """Return the amount that is taken of a capacity; None where its policy allows none that is enough."""
+    """Return the amount consumed of a capacity; None if its policy allows no sufficient amount."""
     policy = capacity.request_policy
     if policy is None:
         return capacity.value if asked is None else asked
@@ -51,12 +51,12 @@ def capacities(device: api.Device, driver: str) -> dict[str, api.DeviceCapacity]
 
 
 def taken(device: api.Device, driver: str, asked: Mapping[str, Fraction]) -> Amounts | None:
-    """Return what a request takes of every capacity of a device.
+    """Return the amount that a request consumes of each capacity of a device.
 
     Returns
     -------
     dict or None
-        None where the device lacks a capacity that is asked for, or cannot give an amount that is enough.
+        None if the device lacks a capacity that is asked for, or cannot give an amount that is enough.
     """
     have = capacities(device, driver)
     wanted = {qualified(name, driver): amount for name, amount in asked.items()}

@@ -25,14 +25,14 @@ _MOST_RESULTS = 32
 
 @dataclass(frozen=True, slots=True)
 class NewAllocation:
-    """What a round allocates: the devices of a claim, chosen for a node.
+    """An allocation made in a round: the devices of a claim, chosen for a node.
 
     Attributes
     ----------
     key : str
         The claim's.
     claim : DeviceClaim
-        What it asks for.
+        The claim's requests.
     allocation : Allocation
     node : str
     """
@@ -46,7 +46,7 @@ class NewAllocation:
 def faults(
     snapshot: "Snapshot", new: Sequence[NewAllocation], held: Mapping[str, Allocation] | None = None
 ) -> Iterator[str]:
-    """Find what is wrong with allocations; see `Checker.faults`."""
+    """Find the faults of allocations; see `Checker.faults`."""
     return Checker(snapshot).faults(new, held)
 
 
@@ -66,12 +66,12 @@ class Checker:
     def faults(
         self, new: Sequence[NewAllocation], held: Mapping[str, Allocation] | None = None
     ) -> Iterator[str]:
-        """Find what is wrong with allocations.
+        """Find the faults of allocations.
 
         Parameters
         ----------
         new : sequence of NewAllocation
-            What a round adds.
+            The allocations that a round adds.
         held : mapping, optional
             Claim key to the allocations that hold beside them; they are facts, and only counted.
 
@@ -100,7 +100,7 @@ class _ClaimCheck:
         self._reached = devices.reached(nodes[item.node])
 
     def faults(self) -> Iterator[str]:
-        """Find what is wrong."""
+        """Find the faults."""
         results = self._item.allocation.results
         if len(results) > _MOST_RESULTS:
             yield f"{self._where}: has {len(results)} devices, more than {_MOST_RESULTS}"
@@ -127,7 +127,7 @@ class _ClaimCheck:
         yield from self._of_nodes([served for _, _, served in found])
 
     def _wanted(self) -> Iterator[tuple[str, tuple[str, Want]]]:
-        """Iterate over what may be served, with the name of its request."""
+        """Iterate over the requests and subrequests that may be served, with their names."""
         for request in self._item.claim.requests:
             if request.exactly is not None:
                 yield request.name, (request.name, request.exactly)

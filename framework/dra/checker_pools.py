@@ -78,7 +78,7 @@ class ServedPools:
     def _judged(
         self, name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
     ) -> ServedPool | None:
-        """Judge a pool by all its slices: what is incomplete or does not fit together gives no device."""
+        """Validate a pool using all its slices; an incomplete or inconsistent pool offers no device."""
         seen = [
             item
             for item in slices
@@ -126,7 +126,7 @@ def _declared(item: api.ResourceSlice) -> set[tuple[str, str]]:
 
 
 def _home(item: api.ResourceSlice) -> str:
-    """Return the one node that may see a slice; empty where others may."""
+    """Return the only node that can see a slice; empty if other nodes may see it."""
     return "" if item.spec.per_device_node_selection else item.spec.node_name or ""
 
 
@@ -145,7 +145,7 @@ def _sorted(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[a
 def _seen(
     name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
 ) -> ServedPool | None:
-    """Judge a pool by what the node sees of it; with counters in slices of their own, by all its slices."""
+    """Validate a pool using the slices the node sees, or all slices if counters have their own."""
     apart = [item for item in slices if _counts(item)]
     seen = [item for item in slices if item not in apart and sees(node, item)]
     if not seen:

@@ -11,7 +11,7 @@ from .checker_view import Id, Served, ServedDevices, Want
 
 
 def can_give(want: Want, served: Served) -> bool:
-    """Whether a device has the capacities that a request asks for, apart from what others take."""
+    """Whether a device has the capacities that a request needs, ignoring other consumers."""
     asked = want.capacity.requests if want.capacity is not None else {}
     capacities = _capacities(served)
     for name, amount in asked.items():
@@ -22,7 +22,7 @@ def can_give(want: Want, served: Served) -> bool:
 
 
 def of_result(where: str, want: Want, served: Served, result: Result, *, shared: bool) -> Iterator[str]:
-    """Find what is wrong with what one result takes of its device's capacities."""
+    """Find the faults in one result's consumption of its device's capacities."""
     if not can_give(want, served):
         yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
@@ -73,7 +73,7 @@ def faults(
     allocations : mapping
         Claim key to allocation: all that hold.
     new : sequence of str
-        The claims that may be blamed: what was too much before them is not told.
+        The claims that may be blamed. Overcommitment that existed before them is not reported.
     """
     blamed = frozenset(new)
     fresh: set[Id] = {result.id for key in new for result in allocations[key].results}
@@ -97,8 +97,8 @@ def faults(
             yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in own.items() if n > 1)
     shared = {id_ for id_ in fresh if id_ not in served or devices.shared(served[id_].device)}
     for id_ in fresh:
-        # Shares that were given out before a device ceased to be shared do not keep it from a claim alone:
-        # upstream looks for them only where it has shares to give.
+        # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
+        # looks for shares on shareable devices.
         holders = alone[id_] + (id_ in shared and id_ in shares)
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"

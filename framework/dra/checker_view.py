@@ -21,7 +21,7 @@ Id = tuple[str, str, str]
 Want = api.ExactDeviceRequest | api.DeviceSubRequest
 
 _Place = api.ResourceSliceSpec | api.Device
-"""What says which nodes reach devices: a slice, or each device of it."""
+"""The object that defines which nodes reach devices: a slice, or each of its devices."""
 
 _NAME: Final = "metadata.name"
 
@@ -39,7 +39,7 @@ class Served(NamedTuple):
 
     @property
     def id(self) -> Id:
-        """What an allocation calls it."""
+        """The device's identifier in an allocation."""
         return self.driver, self.slice_.spec.pool.name, self.device.name
 
     def reached_from(self, node: "Node") -> bool:
@@ -249,7 +249,7 @@ def _sees(node: "Node", item: api.ResourceSlice) -> bool:
 
 
 def _by_domain(values: Mapping[str, Any], driver: str) -> dict[str, dict[str, Any]]:
-    """Sort named values by domain; what is spelled with its domain wins."""
+    """Group named values by domain; a fully qualified name takes precedence."""
     found: dict[str, dict[str, Any]] = {}
     for spelled in (False, True):
         for name, value in values.items():

@@ -31,10 +31,10 @@ class Want:
     request : str
         The request's name.
     result : str
-        What an allocation calls it: `request`, or `request/alternative`.
+        Its name in an allocation: `request`, or `request/alternative`.
     device_class : str
     selection : Selection or None
-        None where the class does not exist.
+        None if the class does not exist.
     all_devices : bool
         Whether it wants every device that matches.
     count : int
@@ -62,11 +62,11 @@ class Want:
 
     @property
     def names(self) -> frozenset[str]:
-        """What a constraint may call it."""
+        """The names by which a constraint may refer to it."""
         return frozenset((self.request, self.result))
 
     def taken(self, device: Device) -> Amounts | None:
-        """Return what it takes of a device's capacities; None where the device cannot give it."""
+        """Return its consumption of a device's capacities; None if the device cannot serve it."""
         if device.stock not in self._taken:
             self._taken[device.stock] = taken(device.spec, device.id.driver, self.asked)
         return self._taken[device.stock]
@@ -83,7 +83,7 @@ class Request:
 
 @dataclass(slots=True, eq=False)
 class Constraint:
-    """What the devices of some wants must have in common (`distinct` False), or must differ in.
+    """An attribute that the devices of some wants must share, or differ in if `distinct`.
 
     Attributes
     ----------

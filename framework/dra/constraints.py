@@ -12,7 +12,7 @@ from .devices import Attribute, Device, elements
 
 
 class Tally:
-    """What the chosen devices have for one constraint: each one's values, or what all so far share."""
+    """The chosen devices' values for one constraint: each device's, or their intersection so far."""
 
     __slots__ = ("_constraint", "_values")
 
@@ -50,7 +50,7 @@ class Tallies:
         self._all = [Tally(constraint) for constraint in spec.constraints]
 
     def add(self, want: Want, device: Device) -> bool:
-        """Add a device to every constraint that covers its want; to none where one does not allow it."""
+        """Add a device to every constraint that covers its want, or to none if any rejects it."""
         added: list[Tally] = []
         for tally in self._all:
             if not tally.covers(want):

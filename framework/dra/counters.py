@@ -1,7 +1,7 @@
 """Counters that the devices of a pool share (partitionable devices, KEP-4815).
 
-A device takes from counter sets while it is allocated: free = value - what all allocated devices take. The
-sets are in the device's own slice (1.34), or in slices of the same pool that have no devices (from 1.35 on).
+An allocated device consumes from counter sets: free = value - consumption of all allocated devices. The sets
+are in the device's own slice (1.34), or in slices of the same pool that have no devices (from 1.35 on).
 
 Source: k8s.io/dynamic-resource-allocation/structured (allocator_experimental.go, pools_experimental.go).
 """
@@ -70,7 +70,7 @@ class CounterScope:
         self._sets = {item.name: item.counters for item in sets}
 
     def taken(self, device: api.Device, identity: int) -> tuple[tuple[int, Fraction], ...]:
-        """Return what a device takes of which counter, and note that it does; missing ones are left out."""
+        """Record and return a device's consumption of each counter, skipping missing counters."""
         taken: dict[int, Fraction] = {}
         for consumption in device.consumes_counters:
             have = self._sets.get(consumption.counter_set, {})
@@ -87,7 +87,7 @@ class CounterScope:
 
 
 def counter_fault(sets: Sequence[api.CounterSet], devices: Iterable[api.Device]) -> str:
-    """Return what makes a pool with these counter sets and devices invalid; empty where nothing does."""
+    """Return why a pool with these counter sets and devices is invalid; empty if it is valid."""
     have: dict[str, Mapping[str, api.Counter]] = {}
     for item in sets:
         if item.name in have:

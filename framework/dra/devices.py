@@ -1,4 +1,4 @@
-"""Devices and what holds them: slices as served, pools as a node sees them.
+"""Devices and their containers: slices as served, and pools as a node sees them.
 
 Source: resource.k8s.io/v1; k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
@@ -36,7 +36,7 @@ Attribute = tuple[str, Any]
 
 
 def elements(attribute: Attribute | None) -> frozenset[Attribute]:
-    """Return what a constraint compares of an attribute: its values, each with its kind (KEP-5491).
+    """Return the values of an attribute that a constraint compares, each with its kind (KEP-5491).
 
     A single value is a set of one; an attribute that is not there, or whose list is not read, has none.
     """
@@ -96,7 +96,7 @@ class Device:
     identity : int
         Equal for devices of equal id, in whichever slice or generation.
     content : int
-        Equal for devices that no selector can tell apart.
+        Equal for devices that no selector can distinguish.
     stock : int
         Equal for devices of one driver with the same capacities and policies: a request takes as much of
         each of them.
@@ -107,7 +107,7 @@ class Device:
     shared : bool
         Whether several allocations may hold it at once (and the gate is on).
     counters : tuple of (int, Fraction)
-        What it takes of which counter (`Counters`).
+        Its consumption of each counter (`Counters`).
     barred : bool
         Whether it needs a gate that is off, and counts among all devices all the same.
     hidden : bool

@@ -39,7 +39,7 @@ def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
 
 
 def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
-    """Return the cluster's resources that devices serve, with their classes; none where the gate is off."""
+    """Return the resources that devices serve, with their classes; empty if the gate is off."""
 
     def look() -> dict[str, str]:
         gates = cluster.gates

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 Consumer = int | str
-"""Who a claim is reserved for: a pod of the cluster by number, anyone else by name."""
+"""The holder of a reservation: a pod of the cluster by index, any other consumer by name."""
 
 
 class DeviceIndex:
@@ -125,11 +125,11 @@ class DeviceIndex:
 
     @cached_property
     def specs(self) -> ClaimSpecs:
-        """What claims ask for."""
+        """The claims' specifications."""
         return ClaimSpecs(self.cluster.gates, self.selections)
 
     def spec(self, key: str) -> ClaimSpec:
-        """Return what a claim of the input asks for."""
+        """Return the specification of a claim in the input."""
         found = self._specs_of.get(key)
         if found is None:
             found = self._specs_of[key] = self.specs.of(self.claims[key].spec.devices)
@@ -155,7 +155,7 @@ class DeviceIndex:
         return found
 
     def asks(self, i: int) -> bool:
-        """Whether pod i has claims, or requests what devices may serve."""
+        """Whether pod i has claims, or requests a resource that devices may serve."""
         return bool(self.cluster.pods[i].pod.spec.resource_claims or requested(self.cluster, i))
 
     def needs_devices(self, i: int) -> bool:
@@ -170,7 +170,7 @@ class DeviceIndex:
         return has_claims and profile is not None and profile.follows_claims
 
     def _profile(self, i: int) -> "Profile | None":
-        """Return the profile of pod i; None where no scheduler here is responsible for it."""
+        """Return the profile of pod i; None if no scheduler here is responsible for it."""
         return self.cluster.profiles.get(self.cluster.pods[i].scheduler)
 
     @cached_property
@@ -200,7 +200,7 @@ class DeviceIndex:
         return frozenset(key for key in self.claims if not freed.get(key, some))
 
     def consumer(self, namespace: str, reference: api.ResourceClaimConsumerReference) -> Consumer:
-        """Return who a reservation is for: a pod of the cluster by number, anyone else by name."""
+        """Return a reservation's holder: a pod of the cluster by index, any other consumer by name."""
         if reference.resource == "pods":
             i = self.cluster.pod_index.get(f"{namespace}/{reference.name}", -1)
             if i >= 0:
@@ -212,7 +212,7 @@ class DeviceIndex:
     def is_vacant(self, claim: api.ResourceClaim) -> bool:
         """Whether a claim is reserved for a pod group alone of which no pod is on a node.
 
-        PostFilter takes it back as it does a claim that is reserved for nobody.
+        PostFilter deallocates it like a claim without reservations.
         """
         consumers = claim.status.reserved_for
         if not self.grouped or len(consumers) != 1 or consumers[0].resource != "podgroups":
@@ -230,7 +230,7 @@ class DeviceIndex:
         )
 
     def consumers_of(self, i: int, allocated: Iterable[str]) -> list[tuple[str, Consumer]]:
-        """Return what pod i reserves when it is placed: its claims, and those that were allocated with it.
+        """Return the claims that placing pod i reserves: its own, and those allocated with it.
 
         A pod group's claim is reserved for the group.  A profile without PreBind reserves nothing.
         """
@@ -275,7 +275,7 @@ def _in_requests(
 
 
 def device_index(cluster: "Cluster") -> DeviceIndex | None:
-    """Return the index of a cluster; None where nothing in it has to do with devices, or the gate is off."""
+    """Return the device index of a cluster; None if it uses no devices or the gate is off."""
 
     def make() -> DeviceIndex | None:
         snapshot = cluster.snapshot

@@ -1,4 +1,4 @@
-"""All devices of a cluster, and what each node reaches of them.
+"""All devices of a cluster, and the subset that each node can reach.
 
 Order is fixed where upstream's is random: pools by driver and name, slices by object name, devices as listed.
 So the allocator's first answer is always the same one.
@@ -185,7 +185,7 @@ class Inventory:
         return np.array(filled, dtype=np.int64).reshape(len(pools), width)
 
     def view(self, n: int) -> View:
-        """Return what node n reaches."""
+        """Return the devices that node n can reach."""
         view = self._of_node.get(n)
         if view is None:
             wide = [s for s in self._wide if s.nodes is None or s.nodes[n]]

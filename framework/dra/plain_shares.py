@@ -36,9 +36,9 @@ class Share(NamedTuple):
     capacity : str
         The full name of its one capacity.
     taken : dict
-        What is taken of it.
+        The amount already consumed.
     others : Fraction
-        What other claims may take of it at most.
+        The largest amount that other claims may consume.
     """
 
     place: int
@@ -54,7 +54,7 @@ class Shares(NamedTuple):
     devices: "tuple[Share, ...]"
 
     def first(self, view: "View", usage: "Usage") -> list[list[Pick]] | None:
-        """Return the first devices that have room, as `search.allocate` does."""
+        """Return the first devices with enough free capacity, as `search.allocate` does."""
         devices = _Devices.of(view).devices
         picks: list[Pick] = []
         for place, capacity, taken, others in self.devices:
@@ -68,7 +68,7 @@ class Shares(NamedTuple):
 
 
 def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) -> Shares | None:
-    """Read what claims may have of the devices of a view; None where that needs a search.
+    """Compute the claims' possible shares of a view's devices; None if that needs a search.
 
     Parameters
     ----------
@@ -134,7 +134,7 @@ def _read(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
 
 
 def _share(want: Want, place: int, device: "Device") -> Share | None:
-    """Return what a want takes of a plain device; None where it cannot have it."""
+    """Return a want's consumption of a plain device; None if the device cannot serve it."""
     taken = want.taken(device)
     if taken is None or device.barred or not tolerated(device.taints, want.tolerations):
         return None

@@ -1,4 +1,4 @@
-"""Which claims a pod has, and why it may have to wait for them: what PreEnqueue and PreFilter look at first.
+"""A pod's claims and why it may have to wait for them: the first check of PreEnqueue and PreFilter.
 
 Source: k8s.io/dynamic-resource-allocation/resourceclaim/claim.go; plugins/dynamicresources
 (foreachPodResourceClaim); KEP-5729 for the claims of a pod group.
@@ -32,7 +32,7 @@ class PodClaims:
     claims : mapping
         Claims by key.
     groups : mapping
-        Pod groups by key; empty where their claims do not count (gate DRAWorkloadResourceClaims).
+        Pod groups by key; empty if their claims do not count (gate DRAWorkloadResourceClaims).
     """
 
     def __init__(self, claims: Mapping[str, ResourceClaim], groups: Mapping[str, PodGroup]) -> None:
@@ -45,7 +45,7 @@ class PodClaims:
         Raises
         ------
         ClaimProblem
-            Where one is missing, is being deleted, or is another pod's.
+            If one is missing, is being deleted, or is another pod's.
         """
         found: list[PodClaim] = []
         for entry in pod.spec.resource_claims:
@@ -75,7 +75,7 @@ class PodClaims:
         return group if group is not None and entry in group.spec.resource_claims else None
 
     def _name(self, pod: Pod, entry: PodResourceClaim, group: PodGroup | None) -> tuple[str | None, bool]:
-        """Return an entry's claim, None where it needs none, and whether it was made from a template."""
+        """Return an entry's claim, None if it needs none, and whether it was made from a template."""
         if entry.resource_claim_name is not None:
             return entry.resource_claim_name, False
         if entry.resource_claim_template_name is None:
@@ -92,7 +92,7 @@ class PodClaims:
 
 
 def owns(pod: Pod, claim: ResourceClaim) -> bool:
-    """Whether a claim was made for a pod; where a manifest has no uids, the name must do."""
+    """Whether a claim was made for a pod; if a manifest has no uids, the name must do."""
     owner = claim.metadata.controller
     if owner is None or claim.namespace != pod.namespace:
         return False

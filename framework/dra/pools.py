@@ -36,7 +36,7 @@ def by_pool(specs: Iterable[api.ResourceSliceSpec]) -> dict[PoolId, list[api.Res
 
 
 class PoolsSeen:
-    """Judges pools by what a node sees of them.
+    """Validates pools using the slices that a node sees.
 
     Parameters
     ----------
@@ -66,7 +66,7 @@ class PoolsSeen:
         self._partitions = partitions
 
     def own(self, node: str) -> bool:
-        """Whether slices without devices make a node see what no other does."""
+        """Whether slices without devices give a node a view that no other node has."""
         return False
 
     def of(self, slices: Sequence[Slice], node: str) -> tuple[Pool, ...]:
@@ -135,7 +135,7 @@ class WholePools:
             self._apart.setdefault(spec.node_name or "", []).append(spec)
 
     def own(self, node: str) -> bool:
-        """Whether slices without devices make a node see what no other does."""
+        """Whether slices without devices give a node a view that no other node has."""
         return node in self._apart
 
     def of(self, slices: Sequence[Slice], node: str) -> tuple[Pool, ...]:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .state import ClaimState
 
 _SERVED: Final = "served"
-"""The claim that stands for all in a copy: what counts is which devices are taken."""
+"""The placeholder for all claims in a copy, where only the set of used devices matters."""
 
 
 class Repeats:
@@ -24,7 +24,7 @@ class Repeats:
     Parameters
     ----------
     answers : Answers
-        What the allocator says about the claims.
+        The allocator's results for the claims.
     pools_of_nodes : int64[N, K]
         As in `Inventory`.
     """
@@ -55,7 +55,7 @@ class Repeats:
         Returns
         -------
         int or None
-            None where nodes share pools, or where the allocator ends in an error.
+            None if nodes share pools, or if the allocator ends in an error.
         """
         if not self._alone[nodes].all():
             return None

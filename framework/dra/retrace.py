@@ -24,13 +24,13 @@ def retrace(
     n: int,
     wanted: Sequence[tuple[ClaimSpec, Allocation]],
 ) -> str:
-    """Say why the allocator cannot have chosen these devices; empty where it can.
+    """Say why the allocator cannot have chosen these devices; empty if it can.
 
     Parameters
     ----------
     index : DeviceIndex
     claims : ClaimState
-        What is allocated now.
+        The current allocations.
     n : int
         The node.
     wanted : sequence of (ClaimSpec, Allocation)

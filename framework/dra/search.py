@@ -57,7 +57,7 @@ BY_THE_RULES: Final = Manner()
 
 
 class _Position(NamedTuple):
-    """What is to be chosen next: `want` is -1 before an alternative is, `start` is the first candidate."""
+    """The next choice: `want` is -1 until an alternative is chosen, `start` is the first candidate."""
 
     claim: int
     request: int = 0
@@ -80,23 +80,23 @@ def allocate(
     view : View
     specs : sequence of ClaimSpec
     usage : Usage
-        What other claims hold.
+        The devices and capacity that other claims hold.
     counters : Counters
     manner : Manner, optional
 
     Returns
     -------
     list of list of Pick, or None
-        For each claim, in the order of its requests; None where there is no answer.
+        For each claim, in the order of its requests; None if there is no answer.
 
     Raises
     ------
     SearchError
-        Where the attempt ends in an error.
+        If the attempt ends in an error.
     SearchTimeout
-        Where the search takes too long.
+        If the search takes too long.
     FaultyPools
-        Where there is no answer, and invalid pools were passed over.
+        If there is no answer, and invalid pools were passed over.
     """
     plain = plain_shares(view, specs, repeated=manner.repeated_shares)
     found = searched(view, specs, usage, counters, manner) if plain is None else plain.first(view, usage)
@@ -108,7 +108,7 @@ def allocate(
 def searched(
     view: View, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, manner: Manner
 ) -> list[list[Pick]] | None:
-    """Choose as `allocate` does, by the search alone and whatever is wrong with the pools."""
+    """Choose as `allocate` does, but using only the search and ignoring faults of the pools."""
     return _Search(view, specs, usage, counters, manner).run()
 
 
@@ -181,7 +181,7 @@ class _Search:
         return SearchError(c, Refusal(f", request {want.name}: {text}", of_claim=True))
 
     def _options(self, at: _Position) -> Iterator[_Position]:
-        """Make each choice that is possible here, one after another, and yield what comes next.
+        """Make each possible choice in turn, and yield the next position.
 
         A choice is taken back when the next one is asked for.
         """
@@ -237,6 +237,6 @@ class _Search:
                 again = device.shared and self._repeats
                 yield at._replace(device=at.device + 1, start=k if again else k + 1)
                 trial.take_back(at.claim)
-                # What was lost meanwhile makes the next one another matter.
+                # Counters lost in the meantime make the next device no longer equivalent.
                 if not device.shared and trial.losses == losses:
                     failed.add(trial.kind(device))

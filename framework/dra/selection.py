@@ -79,7 +79,7 @@ class Selection:
 
 
 class ContentValues:
-    """What CEL sees of devices, made once for each content."""
+    """The CEL values of devices, built once for each distinct content."""
 
     def __init__(self) -> None:
         self._made: dict[int, DeviceValues] = {}
@@ -139,7 +139,7 @@ class Selections:
     def of(self, class_name: str | None, selectors: Sequence[api.DeviceSelector]) -> Selection | None:
         """Return the selection of a class (None for no class) and of further selectors.
 
-        None where the class does not exist.
+        None if the class does not exist.
         """
         class_selectors: Sequence[api.DeviceSelector] = ()
         if class_name is not None:

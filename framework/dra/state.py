@@ -67,7 +67,7 @@ class ClaimState:
         self._exclusive: dict[int, int] = {}
         self._shares: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
-        # By pod, what its `place` allocated and reserved.
+        # For each pod, the allocations and reservations made by its `place`.
         self._brought: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
         for key, allocation in index.given.items():
             self._allocate(key, allocation)
@@ -77,7 +77,7 @@ class ClaimState:
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "ClaimState | None":
-        """Return the claims of a cluster's input; None where nothing has to do with devices."""
+        """Return the claims of a cluster's input; None if it uses no devices."""
         index = device_index(cluster)
         return None if index is None else cls(index)
 
@@ -104,7 +104,7 @@ class ClaimState:
         self._brought[i] = (tuple(allocations), tuple(new))
 
     def remove(self, i: int) -> None:
-        """Give the claims of pod i back; those that nobody else has are deallocated."""
+        """Release the claims of pod i, and deallocate those without another consumer."""
         for key in self._claims_of.get(i, ()):
             self._release(key, i)
             if key not in self.reserved:
@@ -120,18 +120,18 @@ class ClaimState:
             self._free(key)
 
     def allocate(self, key: str, allocation: Allocation) -> None:
-        """Give a claim devices, reserved for nobody."""
+        """Allocate devices to a claim without reserving it."""
         self._allocate(key, allocation)
 
     def deallocate(self, key: str) -> None:
-        """Free the devices of a claim, if it has any, and forget for whom it was reserved."""
+        """Free the devices of a claim, if it has any, and clear its reservations."""
         for consumer in self.reserved.get(key, ()):
             self._release(key, consumer)
         self._free(key)
         self.left_over -= {key}
 
     def idle(self, key: str) -> bool:
-        """Whether a claim is reserved for nobody, or only for one pod of the queue that waits.
+        """Whether a claim is unreserved, or reserved only for one pending pod.
 
         Then the scheduler may deallocate it (PostFilter).
         """
@@ -175,7 +175,7 @@ class ClaimState:
         return identity in self._exclusive or identity in self._shares
 
     def consumed(self, identity: int) -> Amounts:
-        """Return what claims take of a shared device's capacities; not to be changed."""
+        """Return the consumed capacities of a shared device; read-only."""
         return self._consumed.get(identity, _NOTHING)
 
     # -- details --

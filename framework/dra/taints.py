@@ -1,4 +1,4 @@
-"""Device taints, and what a request tolerates (KEP-5055).
+"""Device taints and the tolerations of requests (KEP-5055).
 
 Source: k8s.io/dynamic-resource-allocation/resourceclaim (ToleratesTaint), resourceslice/tracker.
 """

@@ -24,7 +24,7 @@ from .taints import tolerated
 
 
 class Usage(Protocol):
-    """What other claims hold."""
+    """The devices and capacity that other claims hold."""
 
     def in_use(self, identity: int) -> bool:
         """Whether a device belongs to another claim alone."""
@@ -33,7 +33,7 @@ class Usage(Protocol):
         """Whether any claim holds a device, alone or with others."""
 
     def consumed(self, identity: int) -> Amounts:
-        """Return what others take of a shared device's capacities."""
+        """Return the other claims' consumption of a shared device's capacities."""
 
 
 class ConstraintError(Exception):
@@ -65,11 +65,10 @@ class Trial:
         self._counters = counters
         self._tallies = [Tallies(spec) for spec in specs]
         self._chosen: list[list[_Chosen]] = [[] for _ in specs]
-        # By device identity: the claims that have it (a device of its own), what is taken of it (a shared
-        # one).
+        # By device identity: the claims that hold an exclusive device, and the consumption of a shared one.
         self._claims: dict[int, list[int]] = {}
         self._taken: dict[int, list[Amounts]] = {}
-        # By counter: what this search takes, and what others leave.
+        # By counter: the amount this search consumes, and the amount other claims leave free.
         self._counted: dict[int, Fraction] = {}
         self._free: dict[int, Fraction] = {}
         wants = [want for spec in specs for request in spec.requests for want in request.wants]
@@ -82,7 +81,7 @@ class Trial:
 
     @property
     def picks(self) -> list[list[Pick]]:
-        """What is chosen, by claim."""
+        """The chosen devices, by claim."""
         return [[chosen.pick for chosen in claim] for claim in self._chosen]
 
     def size(self, c: int) -> int:
@@ -90,7 +89,7 @@ class Trial:
         return len(self._chosen[c])
 
     def available(self, c: int, want: Want, device: Device) -> bool:
-        """Whether nobody stands in the way who has the device for himself."""
+        """Whether no other claim holds the device exclusively."""
         claims = self._claims.get(device.identity, ())
         if want.admin:
             return c not in claims
@@ -154,7 +153,7 @@ class Trial:
             self._count(device, -1)
 
     def kind(self, device: Device) -> Hashable:
-        """Return a key that is equal for devices of their own which nothing in this search can tell apart."""
+        """Return a key that is equal for exclusive devices that are interchangeable in this search."""
         fixed = self._kinds.get(device.number)
         if fixed is None:
             fixed = self._kinds[device.number] = (
@@ -186,7 +185,7 @@ class Trial:
         )
 
     def _left(self, number: int) -> Fraction:
-        """Return what other claims leave of a counter."""
+        """Return the amount of a counter that other claims leave free."""
         left = self._free.get(number)
         if left is None:
             left = self._counters.values[number]

@@ -40,7 +40,7 @@ class Occurrence(NamedTuple):
     audience: Audience = Audience.ALL
 
     def offered(self, pod: Pod) -> bool:
-        """Whether the queue asks about this waiting pod at all."""
+        """Whether the queue evaluates hints for this pending pod."""
         if self.audience is Audience.OWN:
             return isinstance(self.new, Pod) and identity(self.new) == identity(pod)
         if self.audience is Audience.LOWER_OR_EQUAL:
@@ -68,7 +68,7 @@ _ALL_ON: Final = FeatureGates()
 
 
 def identity(pod: Pod) -> str:
-    """Return what tells a pod from a later one of the same name: its uid, or its key where it has none."""
+    """Return an id that distinguishes a pod from a later one of the same name: its uid, or else its key."""
     meta = pod.metadata
     return meta.uid or meta.key
 
@@ -86,7 +86,7 @@ def occurrences(
     Returns
     -------
     tuple of Occurrence
-        Empty where the scheduler takes no notice: a kind that it does not watch, a heartbeat of a node.
+        Empty if the scheduler takes no notice: a kind that it does not watch, a heartbeat of a node.
     """
     if isinstance(new, Pod) or isinstance(old, Pod):
         return _pod(_live(old), _live(new), gates)
@@ -232,7 +232,7 @@ _POD_CHANGES: Final[tuple[tuple[Callable[[Pod, Pod], bool], Action], ...]] = (
 
 
 def schedulable_change(old: Pod, new: Pod) -> bool:
-    """Whether an update could help a pod, as far as one can tell without hints.
+    """Whether an update could help a pod, judged without hints.
 
     Its status does not count, apart from the claims made for it. (Gate SchedulerQueueingHints off.)
     """

@@ -13,7 +13,7 @@ from typing import Final
 
 
 class Resource(StrEnum):
-    """What an event is about; plugins register `POD` for both kinds of pods."""
+    """The subject of an event; plugins register `POD` for both kinds of pods."""
 
     POD = "Pod"
     ASSIGNED_POD = "AssignedPod"
@@ -84,7 +84,7 @@ def action_names(action: Action) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class ClusterEvent:
-    """A resource and what happened to it; as a registration `action` may combine several.
+    """A resource and an action on it; in a registration, `action` may combine several.
 
     Attributes
     ----------
@@ -112,7 +112,7 @@ class ClusterEvent:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Every event that this stands for, as upstream writes it: `NodeUpdateNodeTaint`."""
+        """Every event that this covers, in upstream's spelling: `NodeUpdateNodeTaint`."""
         if self.label:
             return (self.label,)
         return tuple(f"{self.resource.value}{name}" for name in action_names(self.action))
@@ -127,7 +127,7 @@ def _spelling(event: ClusterEvent) -> str:
 
 
 ANY_EVENT: Final = ClusterEvent(Resource.ANYTHING, Action.ALL)
-"""What a plugin registers that does not say which events it waits for."""
+"""The registration of a plugin that declares no events."""
 
 UNSCHEDULABLE_TIMEOUT: Final = ClusterEvent(Resource.ANYTHING, Action.ALL, "UnschedulableTimeout")
 """A pod waited too long for an event."""

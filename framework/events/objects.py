@@ -27,7 +27,7 @@ class ObjectStore:
     Parameters
     ----------
     objects : iterable of KubeObject
-        What is there at the start; of several with one kind and key the last one counts.
+        The initial objects; of several with the same kind and key, the last one wins.
     """
 
     def __init__(self, objects: Iterable[KubeObject] = ()) -> None:

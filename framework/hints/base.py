@@ -15,7 +15,7 @@ from ..events.objects import ObjectStore
 
 
 class QueueingHint(NamedTuple):
-    """The result of a hint function: whether an event makes a new attempt worth it, and why."""
+    """The result of a hint function: whether an event justifies a new attempt, and why."""
 
     queue: bool
     why: str
@@ -62,7 +62,7 @@ class HintPlugin:
     Parameters
     ----------
     objects : ObjectStore
-        What the plugin's listers see; it changes as time passes.
+        The objects that the plugin's listers see; they change over time.
     gates : FeatureGates
     args : PluginArgs
         The plugin's arguments in the profile.
@@ -82,8 +82,8 @@ class HintPlugin:
     def traits(self, pod: Pod) -> Hashable:
         """Return all that the functions read of a waiting pod: equal traits, equal answers.
 
-        The queue asks once for all waiting pods of equal traits. What a function says of an update of the
-        waiting pod itself need not follow from them.
+        The queue evaluates a hint once for all pending pods with equal traits. The result for an update of
+        the pending pod itself may depend on more than its traits.
         """
         return ()
 
@@ -97,9 +97,9 @@ def ask(function: HintFunction | None, pod: Pod, old: Any, new: Any) -> tuple[Qu
     Returns
     -------
     QueueingHint
-        No function always answers Queue, and so does one that cannot tell.
+        Queue if there is no function, or if the function fails.
     bool
-        Whether it could not tell.
+        Whether the function failed.
     """
     if function is None:
         return ALWAYS, False

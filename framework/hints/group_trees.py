@@ -1,4 +1,4 @@
-"""The trees of groups in a cluster that changes: which tree a pod is part of, and what the tree waits for.
+"""Group trees in a changing cluster: the tree of each pod, and why that tree waits.
 
 Source: KEP-6012; kube-scheduler 1.37 plugins/gangscheduling (PreEnqueue, and which groups are of one tree).
 """
@@ -34,12 +34,12 @@ class GroupTrees:
         self._parents = Hierarchy(objects.by_key(CompositePodGroup), objects.by_key(PodGroup), {})
 
     def unit(self, pod: Pod) -> UnitName | None:
-        """Return what a pod is scheduled as part of: its group, or the tree of it; None for itself alone."""
+        """Return a pod's scheduling unit: its group or the group's tree; None for an individual pod."""
         name = group_name(pod)
         return None if name is None else self.unit_of(name)
 
     def unit_of(self, name: GroupName) -> UnitName:
-        """Return the tree of a group; the group itself where it is in none, or in one without a root."""
+        """Return the tree of a group; the group itself if it is in none, or in one without a root."""
         if not self.is_part(name):
             return name
         path = self._parents.path(name.key)
@@ -65,7 +65,7 @@ class GroupTrees:
         return group is not None and bool((self.known or group.spec.translated_from) and parent_of(group))
 
     def waits(self, name: GroupName) -> str:
-        """Return what the tree of a group that is part of one waits for; empty for nothing."""
+        """Return why a group's tree waits; empty if it does not."""
         path = self._parents.path(name.key)
         if not self._parents.complete(path):
             return self._parents.waits(name.key, {}) or ""

@@ -27,7 +27,7 @@ class NodeResourcesFit(HintPlugin):
     name: ClassVar[str] = names.NODE_RESOURCES_FIT
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that go or shrink, and nodes that come or change what they offer."""
+        """Register pods that are deleted or shrink, and nodes that are added or change their resources."""
         action = Action.DELETE
         if self.gates.enabled("InPlacePodVerticalScaling"):
             action |= Action.UPDATE_POD_SCALE_DOWN
@@ -38,11 +38,11 @@ class NodeResourcesFit(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return what the pod asks for."""
+        """Return the pod's requests."""
         return tuple(sorted(self._requests(pod).items()))
 
     def _requests(self, pod: Pod) -> dict[str, int]:
-        """Return what the pod asks for, without zeros and without what the profile ignores."""
+        """Return the pod's requests, excluding zeros and resources that the profile ignores."""
         args = cast("NodeResourcesFitArgs", self.args)
         return {
             name: amount

@@ -100,7 +100,7 @@ def claim_names(pod: Pod) -> set[str]:
 
 
 def volume_traits(pod: Pod) -> tuple[Hashable, ...]:
-    """Return what tells the volumes of two pods apart."""
+    """Return a key that distinguishes the volumes of two pods."""
     return tuple(
         claim_of(pod, volume.name) if volume.ephemeral is not None else volume.model_dump_json()
         for volume in pod.spec.volumes

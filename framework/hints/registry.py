@@ -1,4 +1,4 @@
-"""All hints of one profile: which plugins wait for an event, and what they say.
+"""All hints of one profile: the plugins registered for an event, and their results.
 
 Source: kube-scheduler 1.34.1 scheduler.go (buildQueueingHintMap).
 """
@@ -52,13 +52,13 @@ HINT_PLUGINS: Final[dict[str, type[HintPlugin]]] = by_name(
         NodeDeclaredFeatures,
     ),
 )
-"""The in-tree plugins that say what they wait for, in the order of the default profile."""
+"""The in-tree plugins that register events, in the order of the default profile."""
 
 
 GROUP_HINTS: Final[dict[str, type[HintPlugin]]] = by_name("GROUP_HINTS", (GangScheduling,))
 """Plugins of pod groups, which are in every profile as long as the gates GenericWorkload and theirs are on.
 
-TopologyPlacementGenerator says nothing of what it waits for: every event counts for those whom it rejects.
+TopologyPlacementGenerator registers no events, so every event requeues the pods it rejects.
 """
 
 
@@ -77,7 +77,7 @@ check_hints(PLUGINS, HINT_PLUGINS)
 
 
 def registrations(plugin: HintPlugin, *, hints: bool = True) -> tuple[Registration, ...]:
-    """Return all that a plugin waits for, with what the scheduler adds.
+    """Return a plugin's registered events, including those that the scheduler adds.
 
     Parameters
     ----------
@@ -113,7 +113,7 @@ class HintMap:
     ----------
     profile : Profile
     objects : ObjectStore
-        What the plugins' listers see.
+        The objects that the plugins' listers see.
     gates : FeatureGates
     plugins : mapping, optional
         Hints by plugin, where other than upstream's answer.
@@ -144,7 +144,7 @@ class HintMap:
         self._registered[plugin.name] = registrations(plugin, hints=self._hints)
 
     def know(self, plugin: str) -> bool:
-        """Take in a plugin that does not say what it waits for: every event counts for it.
+        """Add a plugin that registers no events, and so reacts to all of them.
 
         Returns
         -------

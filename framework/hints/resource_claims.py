@@ -8,6 +8,6 @@ from ..events.objects import ObjectStore
 
 
 def pod_claims(objects: ObjectStore, gates: FeatureGates) -> PodClaims:
-    """Return what finds the claims of pods; it follows the store."""
+    """Return a lookup of pods' claims that follows changes to the store."""
     groups = objects.by_key(PodGroup) if gates.enabled("DRAWorkloadResourceClaims") else {}
     return PodClaims(objects.by_key(ResourceClaim), groups)

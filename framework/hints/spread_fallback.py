@@ -1,4 +1,4 @@
-"""What KEP-3990 adds to PodTopologySpread's hints: the pod's own status, and time.
+"""KEP-3990's additions to PodTopologySpread's hints: the pod's own status, and time.
 
 Upstream's hints do not know of it. With the gate PodTopologySpreadFallbackMode off there is nothing more than
 upstream has.
@@ -24,7 +24,7 @@ class FallbackSpread(PodTopologySpread):
     """Also requeues a pod when one of its own or default constraints starts to fall back."""
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register what upstream does, the pod's own status, and time where there is a timeout."""
+        """Register upstream's events, the pod's own status, and time if there is a timeout."""
         events = super().events_to_register()
         if not self.gates.enabled("PodTopologySpreadFallbackMode"):
             return events
@@ -36,7 +36,7 @@ class FallbackSpread(PodTopologySpread):
         return events
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return what the hints read: of a pod that can fall back, its status and age, too."""
+        """Return the fields that the hints read, including status and age if the pod can fall back."""
         if self._may_fall_back(pod):
             return identity(pod)
         return super().traits(pod)

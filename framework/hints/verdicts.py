@@ -47,7 +47,7 @@ class EventVerdict:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What a change means for a waiting pod that one plugin rejected."""
+    """The effect of a change on a pending pod that one plugin rejected."""
 
     events: tuple[EventVerdict, ...]
 
@@ -79,7 +79,7 @@ def judge(
 ) -> Verdict:
     """Whether a change wakes a pod.
 
-    Where the change is the pod's own, the new version of the pod is asked about.
+    If the pod itself changed, the hint is evaluated for its new version.
 
     Parameters
     ----------

@@ -85,7 +85,7 @@ class VolumeBinding(HintPlugin):
 
 
 def _limit(capacity: CSIStorageCapacity) -> int | None:
-    """Return the size in bytes of the largest volume that can be made, None where nothing is said."""
+    """Return the size in bytes of the largest volume that can be provisioned; None if unspecified."""
     limit = capacity.maximum_volume_size
     if limit is None:
         limit = capacity.capacity

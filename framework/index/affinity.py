@@ -32,7 +32,7 @@ class AffinityTerm:
     namespaces : frozenset of str or None
         Where, as an incoming pod's term: listed and selected ones together; None is everywhere.
     listed : frozenset of str
-        Where, as an existing pod's term, apart from what `namespace_selector` accepts.
+        The namespaces that the term covers on an existing pod, besides those `namespace_selector` accepts.
     namespace_selector : CompiledSelector or None
         Asked about the labels of the incoming pod's namespace.
     weight : int
@@ -104,7 +104,7 @@ def parse_term(
 
 
 def parse_terms(pod: Pod, namespaces: Namespaces) -> PodTerms:
-    """Parse all terms of a pod. Preferred terms of weight 0 are left out, as upstream does."""
+    """Parse all terms of a pod. Preferred terms of weight 0 are dropped, as upstream does."""
     affinity = pod.spec.affinity
     if affinity is None or (affinity.pod_affinity is None and affinity.pod_anti_affinity is None):
         return NO_TERMS

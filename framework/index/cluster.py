@@ -47,7 +47,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# What else than a pod itself, the time, services and controllers decides how it is read (`_reads_alike`).
+# The inputs that affect how a pod is parsed, besides the pod, the time, services and controllers
+# (`_reads_alike`).
 _READ_WITH: Final = ("feature_gates", "kube_version", "configuration")
 
 # Scores multiply an amount by 100; sums and products of amounts below this stay inside 64 bits.
@@ -76,8 +77,8 @@ class Cluster:
     namespaces : dict
         Name to labels, for every namespace of the input and every one that a pod is in.
     pods : tuple of PodInfo
-        Bound, pending, gated and terminating pods; finished pods and pods on nodes that do not exist are left
-        out.
+        Bound, pending, gated and terminating pods, excluding finished pods and pods on nodes that do not
+        exist.
     pod_index : dict
         `namespace/name` to number.
     pending : tuple of int
@@ -91,12 +92,12 @@ class Cluster:
     gated, untried, bound : tuple of int
         Pods with scheduling gates; pending pods whose schedulerName has no profile; pods on nodes.
     resources : tuple of str
-        Names by row of the arrays below: cpu (milli), memory, ephemeral-storage, then whatever a pod or a
-        scoring strategy names.
+        Row names of the arrays below: cpu (milli), memory, ephemeral-storage, then any resource that a pod or
+        a scoring strategy names.
     allocatable : int[R, N]
         int64, or Python integers (dtype object) where 64 bits could overflow; so are the next two.
     usage : int[P, R]
-        What each pod takes on a node.
+        The resources that each pod uses on a node.
     nonzero : int[P, 2]
         cpu and memory of each pod on a node, with the scorer's defaults.
     allowed_pods : int64[N]
@@ -108,7 +109,7 @@ class Cluster:
         A pod of each count class.
 
     readings : Readings
-        What is handed on to a cluster like this one.
+        Parsed objects that a similar cluster can reuse.
 
     `units`, `unit_of`, `unit_pods` and the numbers of classes in `pods` are there once `framework.build` has
     classified the pods.
@@ -345,7 +346,7 @@ class Cluster:
 
     @cached_property
     def lowest_priority(self) -> int:
-        """The lowest priority of any pod, on a node or not; 0 where there are no pods."""
+        """The lowest priority of any pod, on a node or not; 0 if there are no pods."""
         return min((info.priority for info in self.pods), default=0)
 
     @cached_property
@@ -366,11 +367,11 @@ class Cluster:
         return np.array([node.spec.unschedulable for node in self.nodes], dtype=np.bool_)
 
     def profile(self, i: int) -> Profile:
-        """Return the profile of pod i's schedulerName; `KeyError` where it has none."""
+        """Return the profile of pod i's schedulerName; `KeyError` if it has none."""
         return self.profiles[self.pods[i].scheduler]
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
-        """Return what `make()` returned the first time this key was asked for."""
+        """Return the cached value of a key, calling `make()` on first use."""
         try:
             return cast("T", self._memo[key])
         except KeyError:

@@ -4,7 +4,7 @@ Of the features that upstream's library knows at 1.36 two are needed for schedul
 containers of the pod (KEP-5532), and user namespaces in the host's network (KEP-5607).  The others decide
 about updates of running pods.
 
-Source: k8s.io/component-helpers/nodedeclaredfeatures (features/registry.go and what it lists).
+Source: k8s.io/component-helpers/nodedeclaredfeatures (features/registry.go and the features it lists).
 """
 
 from typing import Final

@@ -1,4 +1,4 @@
-"""What a pod names as its group: a PodGroup, or a replica of a Workload's group (v1alpha1).
+"""A pod's reference to its group: a PodGroup, or a replica of a Workload's group (v1alpha1).
 
 A group names its parent in the same way.
 
@@ -43,11 +43,11 @@ class TreeName(NamedTuple):
 
 
 UnitName = GroupName | TreeName
-"""What is scheduled as one: a group, or a tree of groups."""
+"""A scheduling unit: a group, or a tree of groups."""
 
 
 def group_name(pod: Pod) -> GroupName | None:
-    """Return the group that a pod names, None where it names none."""
+    """Return the group that a pod names, None if it names none."""
     spec = pod.spec
     if spec.scheduling_group is not None and spec.scheduling_group.pod_group_name:
         return GroupName(pod.namespace, "", spec.scheduling_group.pod_group_name, "")

@@ -1,9 +1,8 @@
-"""Which pods count for a rule: one number for each class of pods that rules cannot tell apart.
+"""The pods that count for a rule: one weight for each class of pods that rules treat equally.
 
-Counting pods per node for a selector is what PodTopologySpread, InterPodAffinity and NodePorts have in
-common. A `Matcher` says how much each pod counts, by *count class*: pods with equal namespace, labels,
-affinity terms and host ports. `framework.state.state.State` keeps the sums per node up to date for every
-matcher in use.
+PodTopologySpread, InterPodAffinity and NodePorts all count matching pods per node. A `Matcher` gives each
+pod's weight, by *count class*: pods with equal namespace, labels, affinity terms and host ports.
+`framework.state.state.State` keeps the sums per node up to date for every matcher in use.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -16,7 +15,7 @@ from ..vocabulary.arrays import Bools, Ints
 
 
 class LabelClass(NamedTuple):
-    """What selectors see of a pod."""
+    """The fields of a pod that selectors read."""
 
     namespace: str
     labels: Mapping[str, str]
@@ -30,7 +29,7 @@ class Matcher:
     number : int
         The matcher's place in its index.
     weights : int64[U]
-        By count class; 0 where the pod does not count.
+        By count class; 0 if the pod does not count.
     """
 
     __slots__ = ("number", "weights")

@@ -52,7 +52,7 @@ def amount(resource: str, number: int) -> str:
 
 
 def readable(resource: str, number: int) -> str:
-    """Write an amount for people: as `amount`, and rounded where that would be a long row of digits."""
+    """Format an amount like `amount`, but rounded if it would have many digits."""
     exact = amount(resource, number)
     if resource == "cpu" or len(exact) <= 7:
         return exact
@@ -105,7 +105,7 @@ def selected(selector: CompiledSelector | None) -> str:
 
 
 def label_of(labels: Mapping[str, str], key: str) -> str:
-    """Write what a node says about a label: `zone=a`, `no zone`."""
+    """Format a node's value for a label: `zone=a`, `no zone`."""
     return f"{key}={labels[key]}" if key in labels else f"no {key}"
 
 

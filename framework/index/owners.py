@@ -18,7 +18,7 @@ _CONTROLLERS: Final = {
 
 
 class DefaultSelectors:
-    """Looks up which services and which controller stand behind a pod.
+    """Looks up the services and the controller of a pod.
 
     The selectors of all services that select the pod, and the one of its controlling ReplicationController,
     ReplicaSet or StatefulSet, together. Pods of a Job and bare pods without a service get an empty selector,

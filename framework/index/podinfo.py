@@ -34,8 +34,8 @@ class PodInfo:
     preempts : bool
         Whether it may look for victims: preemptionPolicy is not Never, and its profile comes as far as that.
     guard : int or None
-        KEP-4664: only a preemptor of at least this priority may break this pod's budgets; None where nothing
-        guards it, or where the gate is off.
+        KEP-4664: only a preemptor of at least this priority may break this pod's budgets; None if nothing
+        guards it, or if the gate is off.
     request, usage : tuple of int
         By `Cluster.resources`: as a pod to be placed, and as a pod on a node (in-place resize).
     score_request : tuple of int
@@ -46,20 +46,20 @@ class PodInfo:
     terms : PodTerms
         Inter-pod affinity.
     cls : int
-        Equal for pods that no filter and no score can tell apart as incoming pods.
+        Equal for incoming pods that no filter or score can distinguish.
     but_claims : int
         The same for all filters and scores that do not look at resource claims: equal for pods that would be
         of one class but for the claims that they have.
     label_cls : int
         Equal for pods of equal namespace and labels.
     unit : int
-        Equal for pods of equal namespace, labels, affinity terms and host ports: what counting sees.
+        The count class: equal for pods with equal namespace, labels, affinity terms and host ports.
     signature : int
         Equal for pods that differ in nothing but `unit` to any filter and score (`Readings.signatures`).
     terminating, preempted : bool
         In the input: being deleted; and that because of preemption.
     start : datetime
-        When it started; the time of the round where it has not.
+        Its start time, or the time of the round if it has not started.
     created : datetime
         Its place in the queue among equal priorities.
     initial_node : int
@@ -67,9 +67,9 @@ class PodInfo:
     nominated : str
         The input's nominatedNodeName, empty for none.
     held : frozenset of str
-        KEP-3990: the fallback criteria that hold for it in the input; empty where the gate is off.
+        KEP-3990: the fallback criteria that hold for it in the input; empty if the gate is off.
     default_selector : CompiledSelector
-        What default spreading constraints select (services and controller), empty for nothing.
+        The selector of default spread constraints (services and controller); empty if there is none.
     """
 
     index: int

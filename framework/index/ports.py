@@ -1,4 +1,4 @@
-"""Host ports: what a pod claims of its node's addresses.
+"""Host ports: the node addresses and ports that a pod occupies.
 
 Source: kube-scheduler 1.34.1 framework/types.go (HostPortInfo), plugins/nodeports.
 """

@@ -9,5 +9,5 @@ from .podinfo import PodInfo
 
 
 def queue_key(info: PodInfo) -> tuple[int, datetime]:
-    """Return what pods are sorted by: highest priority, then earliest creation; ties keep their order."""
+    """Return the queue's sort key: highest priority, then earliest creation; ties keep their order."""
     return (-info.priority, info.created)

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from .podinfo import PodInfo, Requests
 
-# Entries beyond which a table is not handed on: what no pod has any more is never dropped one by one, and a
-# signature takes about a kilobyte.
+# Tables with more entries are not reused: stale entries are never dropped individually, and a signature takes
+# about a kilobyte.
 _MOST: Final = 30_000
 
 
@@ -32,7 +32,7 @@ class Readings:
     Attributes
     ----------
     pods, nodes : dict
-        What was read, by the identity of the object.
+        The parsed values, by object identity.
     wanted : RequestsIndex
     signatures : dict
         Pods' signatures (`index.signature`), numbered. A number means the same to all clusters that share the
@@ -53,16 +53,16 @@ class Readings:
             self.signatures, self.resources = before.signatures, before.resources
 
     def known(self, pod: Pod) -> tuple[PodInfo, Requests] | None:
-        """Return what the other cluster has read of a pod; None where that is nothing."""
+        """Return the other cluster's parsed values for a pod; None if it has none."""
         found = self._pods_before.get(id(pod))
         return None if found is None else found[1:]
 
     def keep(self, pod: Pod, info: PodInfo, requests: Requests) -> None:
-        """Keep what was read of a pod."""
+        """Store the parsed values of a pod."""
         self.pods[id(pod)] = pod, info, requests
 
     def offered(self, node: Node) -> Mapping[str, int]:
-        """Return what a node has, in the scheduler's units."""
+        """Return a node's allocatable resources, in the scheduler's units."""
         found = self._nodes_before.get(id(node)) or (node, in_units(node.status.allocatable))
         self.nodes[id(node)] = found
         return found[1]

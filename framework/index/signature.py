@@ -1,6 +1,6 @@
-"""What makes two incoming pods the same to every filter and every score.
+"""The signature of an incoming pod: pods with equal signatures filter and score identically.
 
-Not part of it: name, creation time, nominated node, and whatever only matters once a pod runs.
+It excludes the name, creation time, nominated node, and fields that only matter once a pod runs.
 """
 
 from collections.abc import Collection, Hashable
@@ -42,7 +42,7 @@ def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
 
 
 def _extended(container: Container) -> tuple[Hashable, ...]:
-    """Return what devices may serve of a container's requests, which are then served one by one."""
+    """Return a container's requests that devices may serve; each is served separately."""
     return tuple(item for item in container.resources.requests.items() if "/" in item[0])
 
 

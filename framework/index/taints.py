@@ -1,7 +1,7 @@
 """Taints and tolerations, judged once for each distinct list of taints in the cluster.
 
-Tolerations with the operators Lt and Gt compare whole numbers (KEP-5471) behind a gate; with the gate off,
-and where either side is no number of 64 bits, they tolerate nothing.
+Tolerations with the operators Lt and Gt compare integers (KEP-5471) behind a gate. They tolerate nothing if
+the gate is off or either side is not a 64-bit integer.
 
 Sources: component-helpers scheduling/corev1, k8s.io/api/core/v1/toleration.go, kube-scheduler
 plugins/tainttoleration.
@@ -28,7 +28,7 @@ COMPARING: Final = "TaintTolerationComparisonOperators"
 
 
 def tolerates(toleration: Toleration, taint: Taint, gates: FeatureGates) -> bool:
-    """Whether a toleration tolerates a taint; an empty effect or key stands for all of them."""
+    """Whether a toleration tolerates a taint; an empty effect or key matches all."""
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key and toleration.key != taint.key:

@@ -30,7 +30,7 @@ def standing(
     ----------
     cluster, group : Cluster, Group
     placed : mapping
-        New pod to node, as they stand in the end.
+        The final node of each newly scheduled pod.
     gone : collection of int
         Running pods that have left.
     """
@@ -40,24 +40,24 @@ def standing(
 
 
 def title(group: Group) -> str:
-    """Return a group's kind and key in words."""
+    """Return a group's kind and key, for messages."""
     return f"{'composite ' if isinstance(group, Composite) else ''}pod group {group.key}"
 
 
 def stands(group: Group, where: Mapping[int, int]) -> bool:
-    """Whether a group stands, given the members on nodes."""
+    """Whether a group has its quorum, given the members on nodes."""
     if isinstance(group, Composite):
         return standing_children(group, where) >= group.needed_groups
     return sum(i in where for i in group.members) >= group.quorum
 
 
 def standing_children(item: Composite, where: Mapping[int, int]) -> int:
-    """Count the children that stand, given the members on nodes."""
+    """Count the children that have their quorum, given the members on nodes."""
     return sum(stands(child, where) for child in item.children)
 
 
 def gaining_stand(group: Group, where: Mapping[int, int], new: Collection[int]) -> bool:
-    """Whether a group stands that gains members, and every group below it that does."""
+    """Whether a group that gains members has its quorum, as must every gaining group below it."""
     if not any(i in group.members for i in new):
         return stands(group, where)
     below = group.children if isinstance(group, Composite) else ()
@@ -68,7 +68,7 @@ def gaining_stand(group: Group, where: Mapping[int, int], new: Collection[int]) 
 def faults_of_composite(
     cluster: "Cluster", item: Composite, placed: Mapping[int, int], gone: Collection[int]
 ) -> Iterator[str]:
-    """Say which rule a CompositePodGroup breaks that gains a member; parameters as for `standing`."""
+    """Report the rules that a CompositePodGroup with a new member breaks; parameters as for `standing`."""
     where = standing(cluster, item, placed, gone)
     children = standing_children(item, where)
     if children < item.needed_groups:
@@ -104,7 +104,7 @@ def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
 
 
 def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
-    """Return the nodes in the domains where members stand in a state, of every required key; bool[N]."""
+    """Return the nodes in the members' current domains, for every required key; bool[N]."""
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
@@ -117,7 +117,8 @@ def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
 def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
     """Return the nodes where one more member may join a PodGroup with no rule of its tree broken; bool[N].
 
-    The group itself stands with that member. Nowhere where a group above it would be short of children.
+    The group itself has its quorum with that member. No node qualifies if a group above it would have too few
+    children.
     """
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     joined = {group.index}

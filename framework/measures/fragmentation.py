@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 
 def fragmentation(cluster: Cluster, state: State) -> dict[str, float]:
-    """Return the unusable share of what is free of each resource, 0 to 1.
+    """Return the unusable share of each resource's free capacity, 0 to 1.
 
-    The workload are the pods on nodes and those of the round, each with the same weight; of a resource that
-    has nothing free, or where there is no pod, nothing is said.
+    The workload consists of the pods on nodes and the pods of the round, equally weighted. A resource is
+    omitted if none of it is free or there are no pods.
     """
     alive = [i for i in (*cluster.round, *np.flatnonzero(state.node_of >= 0).tolist())]
     if not alive:

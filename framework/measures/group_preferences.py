@@ -29,10 +29,10 @@ NO_END: Final = 2**31
 
 
 def desired_count_shortfall(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
-    """Sum over groups of the members that are expected and that the group's domains have no room for.
+    """Sum, over groups, the expected members that do not fit in the group's domains.
 
-    Room is counted by resources and pod slots alone, for pods like the group's first pending member, on nodes
-    that pass its static filters; unbounded where its profile does not filter by room.
+    Capacity is counted by resources and pod slots alone, for pods like the group's first pending member, on
+    nodes that pass its static filters. It is unbounded if the profile does not filter by resources.
     """
     total = 0
     for group, new in gaining(cluster, placed):
@@ -46,7 +46,7 @@ def desired_count_shortfall(cluster: Cluster, end: State, placed: Mapping[int, i
 
 
 def preferred_topology_excess(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
-    """Sum over groups and preferred keys of the domains that the group stands in beyond the first.
+    """Sum, over groups and preferred keys, the domains that the group occupies beyond the first.
 
     All nodes without the label count as one domain.
     """
@@ -77,7 +77,7 @@ def domain_nodes(cluster: Cluster, group: Group, node: int) -> Bools:
 
 
 def room_for(cluster: Cluster, state: State, i: int) -> Ints:
-    """Return how many more pods like pod i each node has room for; int64[N]."""
+    """Return how many more pods like pod i fit on each node; int64[N]."""
     wanted = wanted_room(cluster, i)
     room = np.maximum(cluster.allowed_pods - state.pod_count, 0)
     if wanted is None:

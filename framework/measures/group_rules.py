@@ -49,7 +49,7 @@ def faults_of_groups(
     ----------
     cluster : Cluster
     placed : mapping
-        New pod to node, as they stand in the end.
+        The final node of each newly scheduled pod.
     victims : collection of int
         Running pods that have left.
     """
@@ -79,7 +79,7 @@ def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Gr
 
 
 def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
-    """Return what is to be evicted whole and of which some members leave and others stay."""
+    """Return the groups that must be evicted as a whole but lose only some members."""
     gone = frozenset(victims)
     return [unit for unit in units(cluster) if 0 < len(gone.intersection(unit.unit)) < len(unit.unit)]
 
@@ -127,7 +127,7 @@ def placements_of(
     ----------
     cluster : Cluster
     placed : mapping
-        New pod to node, as they stand in the end.
+        The final node of each newly scheduled pod.
     victims : collection of int
         Running pods that have left.
     """

@@ -1,4 +1,4 @@
-"""What `--prefer` measures on a finished state, as `encoders.preferences` states it in a model."""
+"""The measures of `--prefer` on a final state, matching the model in `encoders.preferences`."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def _pods_by_node(cluster: Cluster, end: State) -> np.ndarray[tuple[int], np.dty
 
 
 def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
-    """Sum of what the newcomers' soft criteria are worth in the end state (``--prefer scores``).
+    """Sum the soft-constraint scores of newly scheduled pods in the final state (``--prefer scores``).
 
     Each criterion in points of 0 to 100, times the weight that the pod's profile gives the plugin:
 
@@ -73,7 +73,7 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
 
 
 def most_points(cluster: Cluster) -> int:
-    """Return a bound of `soft_points`: each pod of the queue where it is worth most, every wish fulfilled."""
+    """Return an upper bound of `soft_points`: each queued pod on its best node, all preferences met."""
     total = 0
     for i in cluster.pending:
         total += max(0, int(static_points(cluster, i).max(initial=0)))
@@ -99,7 +99,7 @@ def static_points(cluster: Cluster, i: int) -> Ints:
 
 
 def plugin_weight(cluster: Cluster, i: int, plugin: str) -> int:
-    """Return the weight of a score plugin in the pod's profile, 0 where it does not score."""
+    """Return the weight of a score plugin in the pod's profile, 0 if it does not score."""
     return cluster.profile(i).weights.get(plugin, 0)
 
 
@@ -112,7 +112,7 @@ def preferred_terms(cluster: Cluster, i: int) -> Iterator[tuple[AffinityTerm, in
 
 
 def schedule_anyway(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
-    """Return the constraints of pod i that are soft as written; what fell back has a tier of its own."""
+    """Return the constraints of pod i that are declared soft; fallbacks have their own tier."""
     return tuple(c for c in soft_constraints(cluster, i) if not c.fallen_back)
 
 

@@ -62,7 +62,7 @@ def excess(
     placed: Mapping[int, int],
     constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]],
 ) -> int:
-    """Sum how far the domains of newcomers exceed the maxSkew of some of their constraints in the end state.
+    """Sum the excess over maxSkew in the final domains of newly scheduled pods, for some constraints.
 
     For each group of carriers with one constraint and each domain that received one:
     ``max(0, all matching pods there − minimum − maxSkew)``; for each carrier on a node without the key
@@ -71,9 +71,9 @@ def excess(
     Parameters
     ----------
     cluster, end : Cluster, State
-        `end` holds what is left of the running pods and the newcomers.
+        `end` holds the remaining running pods and the newly scheduled ones.
     placed : mapping
-        Newcomer -> node.
+        The node of each newly scheduled pod.
     constraints_of : callable
         Which constraints of a pod are judged.
     """
@@ -93,7 +93,7 @@ def excess(
 
 
 def price_without_key(cluster: Cluster, pod: int, constraint: SpreadConstraint) -> int:
-    """Return what a pod with a soft constraint costs on a node without the key: more than any domain could.
+    """Return a soft constraint's cost on a node without the key, which exceeds that of any domain.
 
     Soft constraints avoid such nodes, except the system's defaults (`requires_all_keys`).
     """

@@ -1,4 +1,4 @@
-"""What a replacement must respect beyond the scheduler's filters (docs/model.md, "Moves")."""
+"""The rules for a replacement pod beyond the scheduler's filters (docs/model.md, "Moves")."""
 
 from __future__ import annotations
 

@@ -60,11 +60,11 @@ FACTORIES: Final[dict[str, type[Plugin]]] = by_name(
         NodeDeclaredFeatures,
     ),
 )
-"""What makes the plugin of each entry that filters or scores."""
+"""The plugin class of each entry that filters or scores."""
 
 
 def check_factories(plugins: Mapping[str, PluginEntry], factories: Mapping[str, type[Plugin]]) -> None:
-    """Check that each plugin that filters or scores can be made, as what its extension points say.
+    """Check that each filter or score plugin has a factory that matches its extension points.
 
     Raises
     ------

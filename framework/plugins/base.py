@@ -157,7 +157,7 @@ class FilterPlugin(Plugin):
         return np.zeros_like(nodes) if self.fixed_reasons else nodes
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Return details of what pod i lacks on the fork's node; the default adds nothing to `reasons`."""
+        """Return details of pod i's unmet needs on the fork's node; by default, none beyond `reasons`."""
         return ()
 
     def status(self, fork: Any, verdict: int) -> Status:
@@ -223,11 +223,11 @@ class StaticFilter(FilterPlugin):
         return self.explain(i, n, verdict)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Return details of what pod i lacks on node n, given its verdict."""
+        """Return details of pod i's unmet needs on node n, given its verdict."""
         return ()
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Return details of what the pod lacks."""
+        """Return details of the pod's unmet needs."""
         return self.lacking(i, fork[2], verdict)
 
 
@@ -236,7 +236,7 @@ class ScorePlugin(Plugin):
 
     @property
     def scores(self) -> bool:
-        """Whether the plugin scores at all in this cluster."""
+        """Whether the plugin produces scores in this cluster."""
         return True
 
     @property

@@ -47,7 +47,7 @@ NO_STATE: Final = "not found"
 """The error in which PostFilter ends where another plugin refused the pod before this one's PreFilter."""
 
 MOST_ALTERNATIVES: Final = 8
-"""Subrequests of a `firstAvailable` (FirstAvailableDeviceRequestMaxSize): what the first one scores."""
+"""The most subrequests of a `firstAvailable` (FirstAvailableDeviceRequestMaxSize); the first one's score."""
 
 MOST_CONSUMERS: Final = 256
 """Pods and pod groups for which a claim can be reserved."""
@@ -66,7 +66,7 @@ _REASONS: Final = {
 
 @dataclass(slots=True, eq=False)
 class _Pod:
-    """What PreFilter knows.
+    """The PreFilter state of a pod.
 
     Attributes
     ----------
@@ -79,8 +79,8 @@ class _Pod:
     stale : str
         The claim that an earlier attempt left for these; empty for none.
     answers : list of (bool[N], Answers or None)
-        The nodes divided by which of these they offer themselves, and what the allocator says there; None
-        where there is nothing to allocate.
+        The nodes, grouped by which of these they offer themselves, with the allocator's results for each
+        group; None if there is nothing to allocate.
     """
 
     pod: int
@@ -101,14 +101,14 @@ class _Fork:
 
 
 class FreedClaim(NamedTuple):
-    """What PostFilter says (always Unschedulable), and the claim that it frees, empty for none."""
+    """PostFilter's status (always Unschedulable), and the claim that it frees, empty for none."""
 
     reason: str
     claim: str = ""
 
 
 NOTHING_FREED: Final = FreedClaim("no new claims to deallocate")
-"""What PostFilter says about a pod that PreFilter skipped or refused."""
+"""PostFilter's result for a pod that PreFilter skipped or rejected."""
 
 
 class DynamicResources(FilterPlugin, ScorePlugin):
@@ -129,7 +129,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         super().__init__(cluster, args)
         self._index = device_index(cluster)
         if self._index is not None and any(self._index.asks(i) for i in cluster.pending):
-            _ = self._index.specs  # a selector that does not compile is told before anything is printed
+            _ = self._index.specs  # report a selector that does not compile before any output
         self._answers: dict[tuple[int, ...], Answers] = {}
         self._repeats: dict[Answers, Repeats] = {}
         self._everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
@@ -179,7 +179,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return Status(Code.UNRESOLVABLE, self.name, (reason,))
 
     def _refuse_claim(self, claims: "ClaimState", key: str, i: int) -> Status | None:
-        """Say what is wrong with a claim before any node is looked at; None for nothing."""
+        """Return a claim's node-independent problem, or None."""
         assert self._index is not None
         consumers = claims.reserved.get(key, frozenset())
         if len(consumers) >= MOST_CONSUMERS and i not in consumers:
@@ -241,7 +241,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
     def permits(self, fork: _Fork) -> int:
-        """Judge the node: whether the claims can be allocated at all, be it that the search overlooks it."""
+        """Check whether the claims can be allocated on the node, even if the search would miss it."""
         verdict = self._answer(fork.pod, fork.state, fork.node, permitted=True).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
@@ -287,7 +287,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return [key for key, nodes in data.bound if nodes is not None and not nodes[n]]
 
     def _answer(self, data: _Pod, state: "State", n: int, *, permitted: bool = False) -> Answer:
-        """Ask the allocator about node n, or what its rules permit there."""
+        """Return the allocator's result for node n, or the result that its rules permit."""
         if data.stale:
             return Answer(NO_ROOM)
         assert state.claims is not None
@@ -337,7 +337,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return found
 
     def repeats(self, data: _Pod) -> Repeats | None:
-        """Return how often claims like the pod's find devices; None where it has others than free ones."""
+        """Return how many copies of the pod's claims find devices; None unless all its claims are free."""
         answers = data.answers[0][1]
         if data.bound or data.extended or answers is None or self._index is None:
             return None
@@ -349,16 +349,16 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     # -- the nodes that passed --
 
     def may_prefer(self, i: int) -> bool:
-        """Whether the pod has claims, or asks for what devices may serve."""
+        """Whether the pod has claims, or requests a resource that devices may serve."""
         return not self.is_settled(i)
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> _Pod | tuple[()]:
-        """Return what PreFilter knows; nothing for a pod without claims, which is scored all the same."""
+        """Return the PreFilter state; a pod without claims has none, but is still scored."""
         data = self.pre_filter(state, i)
         return data if isinstance(data, _Pod) else ()
 
     def score(self, data: _Pod | tuple[()], state: "State", i: int, nodes: Ints) -> Ints:
-        """Sum over requests with alternatives what the allocated one is worth: the earlier, the more."""
+        """Sum the scores of the allocated alternatives; earlier alternatives score higher."""
         if not isinstance(data, _Pod) or self._index is None or state.claims is None:
             return np.zeros(len(nodes), dtype=np.int64)
         specs = [self._index.spec(key) for key in data.free]
@@ -388,7 +388,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def reserve(self, data: _Pod, state: "State", i: int, n: int) -> dict[str, Allocation]:
         """Return the allocations that pod i brings along to node n, by claim.
 
-        Where the search finds none, as for a node that no cycle chose, they are those that it could find.
+        If the search finds none, as for a node that no cycle chose, these are the devices that the rules
+        permit.
         """
         answer = self._answer(data, state, n)
         if answer.verdict:
@@ -398,7 +399,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return {key: write(key, picks, name) for key, picks in zip(keys, answer.picks, strict=False)}
 
     def post_filter(self, data: _Pod, state: "State", i: int, rejected: Sequence[int]) -> FreedClaim:
-        """Look for a claim that can be allocated anew: one that keeps pod i away and that nobody else needs.
+        """Find a claim to reallocate: one that blocks pod i and has no other consumer.
 
         Of several the first in the pod's order; upstream takes any.
 
@@ -428,7 +429,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
 
 def _worth(spec: ClaimSpec, allocated: Sequence[str]) -> int:
-    """Return the score of one claim, given what its devices were allocated for (`request/alternative`)."""
+    """Return the score of one claim, given the requests that were allocated (`request/alternative`)."""
     return sum(
         MOST_ALTERNATIVES - place
         for request in spec.requests

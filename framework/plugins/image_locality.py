@@ -52,7 +52,7 @@ class ImageLocality(ScorePlugin):
 
 
 def scaled_sizes(cluster: "Cluster") -> dict[str, Ints]:
-    """Return each image's bytes by node, 0 where it is not, scaled by the share of nodes that have it.
+    """Return each image's bytes by node, 0 if it is not, scaled by the share of nodes that have it.
 
     The size of a name is the one on the first node that has it.
     """

@@ -121,11 +121,11 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return self._by_class[cls]
 
     def is_settled(self, i: int) -> bool:
-        """Whether the pod has no required terms, and nobody's anti-affinity can be about it."""
+        """Whether the pod has no required terms, and no other pod's anti-affinity can match it."""
         return self._rules(i) is None
 
     def pre_filter(self, state: "State", i: int) -> _Counts | None:
-        """Count; skips a pod without required terms that nobody's anti-affinity is about."""
+        """Count matches; skip a pod that has no required terms and matches no pod's anti-affinity."""
         rules = self._rules(i)
         if rules is None:
             return None
@@ -225,7 +225,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return (("", REASON_AFFINITY, REASON_ANTI_AFFINITY, REASON_EXISTING)[verdict],)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Tell every term that is not satisfied, the pod's own and those of pods that are there."""
+        """Report every unsatisfied term, both the pod's own and those of existing pods."""
         cluster, n = self.cluster, fork.node
         terms = cluster.pods[i].terms
         found: list[Missing] = []
@@ -244,7 +244,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return tuple(found)
 
     def _in_domain(self, n: int, key: str, state: "State") -> list[int]:
-        """Return the pods in node n's domain of a key; none where it lacks the label."""
+        """Return the pods in node n's domain of a key; none if it lacks the label."""
         ids = self.cluster.domains(key).ids
         if ids[n] < 0:
             return []
@@ -291,7 +291,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return data if data.per_key else None
 
     def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
-        """Add up what the node's domains have; it may be negative."""
+        """Sum the weights in the node's domains; the result may be negative."""
         total: Ints = np.zeros(len(nodes), dtype=np.int64)
         for key, weights in data.per_key.items():
             total += self.cluster.domains(key).to_nodes(weights)[nodes]
@@ -307,7 +307,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
 
 def _wishes(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_Wish]:
-    """List what attracts pods of i's class to others or keeps them apart: their terms, then the others'."""
+    """List the preferred terms that affect pods of i's class: their own, then those of other pods."""
     terms = cluster.pods[i].terms
     own = ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity))
     if args.ignore_preferred_terms_of_existing_pods and not any(mine for _, mine in own):
@@ -327,7 +327,7 @@ def _wishes(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[
 
 
 def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
-    """Return the counts that matter for pods of i's class, None where there is nothing to count."""
+    """Return the counts that matter for pods of i's class, None if there is nothing to count."""
     terms = cluster.pods[i].terms
     against: dict[str, list[Matcher]] = {}
     for group in groups_about(cluster, "required_anti_affinity", i):

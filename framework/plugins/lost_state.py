@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 
 
 _PLAIN: Final = frozenset({names.VOLUME_BINDING, names.DYNAMIC_RESOURCES})
-"""They add nothing to what the cycle state says."""
+"""These plugins report the cycle state's error unchanged."""
 
 _VERBS: Final = {names.TAINT_TOLERATION: "failed to read", names.INTER_POD_AFFINITY: "failed to read"}
-"""How a scorer's text begins where it is not `error reading`."""
+"""The prefix of a scorer's message, if it is not `error reading`."""
 
 NOT_FOUND: Final = "not found"
 
@@ -48,7 +48,7 @@ class LostFilter(StaticFilter):
         return self._everywhere
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say what is missing."""
+        """Report the missing state."""
         if self.name in _PLAIN:
             return (NOT_FOUND,)
         return (f'error reading "PreFilter{self.name}" from cycleState: {NOT_FOUND}',)
@@ -63,25 +63,25 @@ class NodeByNode(StaticFilter):
         self._plugin = plugin
 
     def verdicts(self, i: int) -> Verdicts | None:
-        """Judge every node, all alike where PreFilter would refuse the pod."""
+        """Filter every node; all get the same verdict if PreFilter would reject the pod."""
         found = self._plugin.verdicts(i)
         return np.ones(self.cluster.n_nodes, dtype=np.uint8) if isinstance(found, Status) else found
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say what the plugin says of the node, or of the pod."""
+        """Return the plugin's status for the node, or for the pod."""
         found = self._plugin.verdicts(i)
         if isinstance(found, Status) and not isinstance(self._plugin, NodeAffinity):
             return found.reasons
         return self._plugin.explain(i, n, verdict)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Say what the plugin says of the node."""
+        """Return the plugin's details for the node."""
         found = self._plugin.verdicts(i)
         return () if isinstance(found, Status) else self._plugin.lacking(i, n, verdict)
 
 
 class LostScore(ScorePlugin):
-    """A scorer without its PreScore: where there is a choice of nodes the attempt ends in an error."""
+    """A scorer without its PreScore: the attempt fails with an error if several nodes are feasible."""
 
     scope: ClassVar[Scope] = Scope.NODE
 
@@ -98,7 +98,7 @@ class LostScore(ScorePlugin):
 
 
 def without_pre_filter(cluster: "Cluster", plugin: Plugin, *, lost: bool) -> Plugin:
-    """Return what stands for a filter whose PreFilter is not called; `lost` says whether it fails then."""
+    """Return the substitute for a filter whose PreFilter is disabled; it fails if `lost`."""
     if lost:
         return LostFilter(cluster, plugin.name)
     has_one = PRE_FILTER in cluster.release.plugins[plugin.name].points

@@ -1,4 +1,4 @@
-"""NodeAffinity: the pod's nodeSelector and node affinity, and what the profile adds to them.
+"""NodeAffinity: the pod's nodeSelector and node affinity, and the profile's added affinity.
 
 Source: kube-scheduler 1.34.1 plugins/nodeaffinity.
 """
@@ -91,9 +91,9 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         )
 
     def nodes(self, i: int) -> Bools | None:
-        """Return the nodes that the pod names in every term (`metadata.name In`); None where it does not.
+        """Return the nodes that the pod names in every term (`metadata.name In`); None if it does not.
 
-        Only these are looked at by the filters at all.
+        The filters run only on these nodes.
         """
         required = self._required(i)
         named = _named_nodes(required) if required is not None else None
@@ -143,7 +143,7 @@ def _nearest(terms: Sequence[CompiledTerm], labels: Mapping[str, str]) -> list[R
 
 
 def _named_nodes(selector: NodeSelector) -> frozenset[str] | None:
-    """Return the node names that the terms allow, None where some term names none or there is no term."""
+    """Return the node names that the terms allow, None if some term names none or there is no term."""
     allowed: set[str] = set()
     for term in selector.node_selector_terms:
         lists = [

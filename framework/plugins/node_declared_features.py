@@ -16,7 +16,7 @@ REASON: Final = "node(s) didn't match Pod's required features"
 
 
 class NodeDeclaredFeatures(StaticFilter):
-    """Rejects a node whose `status.declaredFeatures` lack what the pod needs; skips a pod without needs."""
+    """Rejects a node whose `status.declaredFeatures` lack a required feature; skips pods that need none."""
 
     name: ClassVar[str] = names.NODE_DECLARED_FEATURES
 

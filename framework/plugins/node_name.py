@@ -14,7 +14,7 @@ REASON: Final = "node(s) didn't match the requested node name"
 
 
 class NodeName(StaticFilter):
-    """Rejects every node but the one in `spec.nodeName`, where that is set."""
+    """Rejects every node but the one in `spec.nodeName`, if that is set."""
 
     name: ClassVar[str] = names.NODE_NAME
 

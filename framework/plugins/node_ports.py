@@ -56,7 +56,7 @@ class NodePorts(LocalFilter):
         return _Wanted(matcher, state.counts(matcher))
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Name each port that is taken, and by whom."""
+        """Name each occupied port and the pod that uses it."""
         cluster = self.cluster
         there = [j for j in state.pods_on(fork.node) if cluster.pods[j].ports]
         found: list[Missing] = []

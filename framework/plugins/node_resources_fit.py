@@ -1,4 +1,4 @@
-"""NodeResourcesFit: what a pod requests must be free on the node.
+"""NodeResourcesFit: a pod's requested resources must be free on the node.
 
 Source: kube-scheduler 1.34.1 plugins/noderesources (fit.go, resource_allocation.go, least_allocated.go,
 most_allocated.go, requested_to_capacity_ratio.go).
@@ -52,7 +52,7 @@ class Wanted:
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node's room; `free` has an amount for each wanted row."""
+    """One node's free capacity; `free` has an amount for each requested row."""
 
     wanted: Wanted
     node: int
@@ -84,7 +84,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         self._served = {cluster.resource_index[name] for name in mapped_resources(cluster)}
 
     def pre_filter(self, state: "State", i: int) -> Wanted:
-        """Return what the pod asks for, in the order in which shortages are told."""
+        """Return the pod's requests, in the order in which shortages are reported."""
         info = self.cluster.pods[i]
         wanted = self._wanted.get(info.but_claims)
         if wanted is None:
@@ -102,7 +102,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return Wanted(rows, amounts, served, rows_of(rows), need)
 
     def by_load(self, data: Wanted | ScoredResources) -> bool:
-        """Whether no device may serve what a node does not offer."""
+        """Whether no device can serve a resource that a node lacks."""
         return isinstance(data, ScoredResources) or not any(data.served)
 
     def judge(self, data: Wanted, state: "State", i: int, nodes: Nodes) -> Verdicts:
@@ -121,7 +121,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         short = np.asarray(data.need > offered - taken, dtype=np.bool_)
         never = np.asarray(data.need > offered, dtype=np.bool_)
         if any(data.served):
-            # Devices may serve what the node does not offer: that is DynamicResources' business.
+            # Devices may serve resources that the node lacks; DynamicResources checks those.
             judged = np.ones(short.shape, dtype=np.bool_)
             for k, r in enumerate(data.rows):
                 if data.served[k]:
@@ -133,7 +133,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return verdicts
 
     def fork(self, data: Wanted, state: "State", i: int, n: int) -> _Fork:
-        """Return the node's room."""
+        """Return the node's free capacity."""
         cluster = self.cluster
         if any(data.served):
             data = self._judged(data, n)
@@ -141,7 +141,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return _Fork(data, n, free, int(cluster.allowed_pods[n]) - int(state.pod_count[n]))
 
     def _judged(self, wanted: Wanted, n: int) -> Wanted:
-        """Return what is wanted of node n without what devices serve there."""
+        """Return the requests on node n, excluding those that devices serve there."""
         cluster = self.cluster
         kept = [
             k
@@ -157,7 +157,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         )
 
     def add(self, fork: _Fork, j: int) -> None:
-        """Take pod j's usage from the room."""
+        """Subtract pod j's usage from the free capacity."""
         usage = self.cluster.pods[j].usage
         fork.slots -= 1
         for k, r in enumerate(fork.wanted.rows):
@@ -171,7 +171,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             fork.free[k] += usage[r]
 
     def take(self, fork: _Fork, usage: "NDArray[Any]", count: int) -> None:
-        """Take what so many pods use together (int[R]) from the room."""
+        """Subtract the total usage of several pods (int[R]) from the free capacity."""
         fork.slots -= count
         for k, r in enumerate(fork.wanted.rows):
             fork.free[k] -= int(usage[r])
@@ -205,7 +205,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Tell every shortage in numbers."""
+        """Report every shortage with its amounts."""
         cluster, n = self.cluster, fork.node
         found: list[Missing] = []
         if fork.slots < 1:
@@ -261,12 +261,12 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
 
 
 def wanted_room(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
-    """Return what must be free on a node for pod i, by resource of the cluster: 0 for what is ignored.
+    """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 
     Returns
     -------
     tuple of int or None
-        None where the pod's profile does not filter by resources, pod slots included.
+        None if the pod's profile does not filter by resources, including pod slots.
     """
 
     def look() -> tuple[int, ...] | None:

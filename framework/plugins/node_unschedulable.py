@@ -1,4 +1,4 @@
-"""NodeUnschedulable: keeps pods off cordoned nodes, unless they tolerate the taint that stands for it.
+"""NodeUnschedulable: keeps pods off cordoned nodes, unless they tolerate the corresponding taint.
 
 Source: kube-scheduler 1.34.1 plugins/nodeunschedulable.
 """
@@ -39,7 +39,7 @@ class NodeUnschedulable(StaticFilter):
         return self.cluster.cordoned.astype(np.uint8)
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Judge some nodes anew."""
+        """Filter some nodes again."""
         self._closed[nodes] = self.cluster.cordoned[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:

@@ -39,7 +39,7 @@ _ABSENT: Final = 2
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node: drivers that it lacks, what is counted there, who uses which volume, what changed since."""
+    """One node: its missing drivers, volume counts, the users of each volume, and later changes."""
 
     node: int
     absent: list[str]
@@ -67,7 +67,7 @@ class NodeVolumeLimits(FilterPlugin):
         return not self.cluster.pods[i].pod.spec.volumes
 
     def pre_filter(self, state: "State", i: int) -> Brought | None:
-        """Return what the pod brings of drivers with a limit; skips a pod that brings nothing."""
+        """Return the pod's volumes of drivers with a limit; skip a pod that has none."""
         if state.volumes is None:
             return None
         brought = attachments_of(self.cluster).brought(i)
@@ -107,7 +107,7 @@ class NodeVolumeLimits(FilterPlugin):
         return mask
 
     def fork(self, data: Brought, state: "State", i: int, n: int) -> _Fork:
-        """Return what is attached to the node of the drivers that matter."""
+        """Return the node's attached volumes for the relevant drivers."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
         own: dict[str, int] = {}
@@ -132,14 +132,14 @@ class NodeVolumeLimits(FilterPlugin):
         return with_volumes(self.cluster)
 
     def add(self, fork: _Fork, j: int) -> None:
-        """Attach what pod j brings."""
+        """Attach the volumes of pod j."""
         for volume, before in self._moving(fork, j):
             fork.changed[volume.identity] = before + 1
             if not before and not attachments_of(self.cluster).is_held(volume, fork.node):
                 fork.counts[volume.driver] += 1
 
     def remove(self, fork: _Fork, j: int) -> None:
-        """Detach what only pod j used."""
+        """Detach the volumes that only pod j used."""
         for volume, before in self._moving(fork, j):
             fork.changed[volume.identity] = before - 1
             if before == 1 and not attachments_of(self.cluster).is_held(volume, fork.node):

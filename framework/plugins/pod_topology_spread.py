@@ -47,7 +47,7 @@ _FEW_DOMAINS: Final = 32
 
 @dataclass(slots=True, eq=False)
 class _Rule:
-    """What a hard constraint means for one class of pods, wherever pods are."""
+    """The placement-independent part of a hard constraint, for one class of pods."""
 
     domains: Domains
     eligible: Bools
@@ -62,7 +62,7 @@ class _Rule:
     _present: list[bool]
 
     def least(self, counts: Ints) -> int:
-        """Return the smallest count of a domain that is there, infinite where there is none."""
+        """Return the smallest count of a domain that is there, infinite if there is none."""
         if len(counts) > _FEW_DOMAINS:
             return int(counts.min(initial=_INFINITE, where=self.exists))
         return min(compress(counts.tolist(), self._present), default=_INFINITE)
@@ -76,7 +76,7 @@ class _Rule:
 
 @dataclass(slots=True, eq=False)
 class _SoftRule:
-    """What a soft constraint means for one class of pods; `bins` is None where each node is a domain."""
+    """A soft constraint for one class of pods; `bins` is None if each node is a domain."""
 
     domains: Domains
     bins: Bins | None
@@ -94,7 +94,7 @@ class _SoftRules:
 
 @dataclass(slots=True, eq=False)
 class _Count:
-    """A rule with the counts of the moment; `least` is the smallest of them, infinite where there is none."""
+    """A rule with the counts of the moment; `least` is the smallest of them, infinite if there is none."""
 
     rule: _Rule
     counts: Ints
@@ -103,12 +103,12 @@ class _Count:
 
     @property
     def at(self) -> int:
-        """The first domain with the smallest count, -1 where there is none."""
+        """The first domain with the smallest count, -1 if there is none."""
         return self._rest()[0]
 
     @property
     def second(self) -> int:
-        """The smallest count of the other domains, infinite where there is none."""
+        """The smallest count of the other domains, infinite if there is none."""
         return self._rest()[1]
 
     def _rest(self) -> tuple[int, int]:
@@ -191,7 +191,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return verdicts
 
     def passing(self, data: list[_Count], state: "State", i: int) -> Bools:
-        """Return where no constraint fails."""
+        """Return the nodes on which no constraint fails."""
         passes: Bools | None = None
         for count in data:
             own = count.rule.within(count.counts, count.limit())
@@ -264,7 +264,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return (MISSING_LABEL if verdict == _NO_KEY else MISMATCH,)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Tell for every constraint that fails what the skew would be."""
+        """Report the resulting skew of every constraint that fails."""
         found: list[Missing] = []
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
             rule, domain = count.rule, int(count.rule.domains.ids[fork.node])
@@ -321,7 +321,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return _round(total)
 
     def normalize(self, data: _Preference, scores: Ints) -> Ints:
-        """Turn fewer into better: 100 * (max + min - score) / max; nodes left out get 0."""
+        """Invert the scores: 100 * (max + min - score) / max; ignored nodes get 0."""
         kept = scores[~data.ignored]
         if not kept.size:
             return np.zeros_like(scores)
@@ -375,7 +375,7 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
 
 
 def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:
-    """Return the matching pods in the domain of each of `nodes`, 0 where it lacks the label."""
+    """Return the matching pods in the domain of each of `nodes`, 0 if it lacks the label."""
     if rule.matcher is None:
         return np.zeros(len(nodes), dtype=np.int64)
     if rule.bins is None:

@@ -41,7 +41,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
         return found
 
     def follow_taints(self, nodes: Ints) -> None:
-        """Judge some nodes anew."""
+        """Filter some nodes again."""
         cluster, self._taint_sets = self.cluster, None
         for tolerations, verdicts in self._by_tolerations.items():
             for n in nodes.tolist():

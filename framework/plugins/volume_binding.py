@@ -34,7 +34,7 @@ REASONS: Final = (
     (NO_SPACE, "node(s) did not have enough free storage"),
     (GONE, "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"),
 )
-"""What a verdict is the sum of, in upstream's order."""
+"""The reasons whose flags add up to a verdict, in upstream's order."""
 
 _MOST_FREE: Final = (
     UtilizationShapePoint(utilization=0, score=10),

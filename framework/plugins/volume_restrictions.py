@@ -34,7 +34,7 @@ _IN_USE: Final = 2
 
 @dataclass(slots=True, eq=False)
 class _Wanted:
-    """The pod's disks and exclusive claims; `taken` is how many pods of a node stand in the disks' way."""
+    """The pod's disks and exclusive claims; `taken` counts the pods on a node with conflicting disks."""
 
     disks: tuple[Disk, ...]
     names: frozenset[str]
@@ -62,7 +62,7 @@ class VolumeRestrictions(FilterPlugin):
         return not self.cluster.pods[i].pod.spec.volumes
 
     def pre_filter(self, state: "State", i: int) -> _Wanted | Status | None:
-        """Find who is in the way; skips a pod without disks whose exclusive claims nobody uses."""
+        """Find conflicting pods; skip a pod without disks whose exclusive claims are unused."""
         uses = uses_of(self.cluster).of(i)
         volumes = state.volumes
         if volumes is None or not (uses.disks or uses.claims):
@@ -97,7 +97,7 @@ class VolumeRestrictions(FilterPlugin):
         return verdicts
 
     def fork(self, data: _Wanted, state: "State", i: int, n: int) -> _Fork:
-        """Return who is in the way on the node, and of the claims."""
+        """Return the conflicts on the node, and those of the claims."""
         return _Fork(data, n, data.taken.get(n, 0), data.in_use)
 
     def concerned(self, data: _Wanted) -> Bools:

@@ -79,7 +79,7 @@ class VolumeZone(StaticFilter):
         return domains.to_nodes(found, missing=False)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Tell of each volume elsewhere where it is and where the node is."""
+        """Report the location of each volume in another zone, and that of the node."""
         storage, labels = storage_of(self.cluster), self.cluster.nodes[n].metadata.labels
         found: list[Missing] = []
         for use in uses_of(self.cluster).of(i).named_claims:

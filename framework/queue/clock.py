@@ -12,7 +12,7 @@ def from_seconds(seconds: float) -> int:
 
 
 def to_seconds(time: int) -> int | float:
-    """Return seconds, as a whole number where they are one."""
+    """Return seconds, as an integer if there is no fraction."""
     whole, rest = divmod(time, SECOND)
     return whole if rest == 0 else time / SECOND
 
@@ -24,6 +24,6 @@ def floor_to_second(time: int) -> int:
 
 @dataclass(slots=True)
 class VirtualClock:
-    """A clock that stands still at `now` (nanoseconds) until it is moved."""
+    """A clock that stays at `now` (nanoseconds) until it is advanced."""
 
     now: int = 0

@@ -31,7 +31,7 @@ class QueueCounts:
         `Queue`, `QueueSkip` or `Error`. The profile's plugins are asked in their order until one says Queue
         (upstream leaves the order to chance).
     evaluations : int
-        How often a function really ran: once for all pods that it cannot tell apart.
+        How often a function actually ran: once for each set of equivalent pods.
     """
 
     incoming: Counter[tuple[str, str]] = field(default_factory=Counter)

@@ -32,7 +32,7 @@ class Gangs:
     Attributes
     ----------
     enabled : bool
-        Whether members wait at all.
+        Whether gang members are held back.
     trees : GroupTrees
     """
 
@@ -46,7 +46,7 @@ class Gangs:
         self.enabled = gates.enabled("GenericWorkload") and gates.enabled("GangScheduling")
 
     def reason(self, pod: Pod) -> str:
-        """Return what a pod waits for before it may be tried; empty for nothing."""
+        """Return why a pod may not be tried yet; empty if it may."""
         name = group_name(pod)
         if not self.enabled or name is None:
             return ""

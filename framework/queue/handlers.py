@@ -66,7 +66,7 @@ class EventHandlers:
                 self._move(occurrence)
         return happened
 
-    # What `change` finds out of most changes of pods, for those who know it beforehand.
+    # Shortcuts of `change` for callers that already know the kind of pod change.
 
     def came(self, pod: Pod) -> None:
         """Handle the addition of a pod that waits."""
@@ -88,7 +88,7 @@ class EventHandlers:
             self._move(Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
 
     def ran(self, old: Pod, new: Pod) -> None:
-        """Handle an update of a pod on a node of which no event tells more."""
+        """Handle an update of an assigned pod that raises no more specific event."""
         self._queue.objects.put_pod(new)
         self._offer(events.ASSIGNED_POD_UPDATE, old, new)
 

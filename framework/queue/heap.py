@@ -34,7 +34,7 @@ class PodHeap:
         return key in self.by_key
 
     def push(self, item: QueuedPod) -> None:
-        """Add a pod, or move it to where it belongs now."""
+        """Add a pod, or update its position."""
         order = self._order(item)
         self.by_key[item.key] = (order, item)
         heapq.heappush(self._heap, (order, item.key))

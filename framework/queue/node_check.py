@@ -16,7 +16,7 @@ from ..index.taints import tolerates
 
 
 def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> bool:
-    """Whether a pod passes the quick checks: room, selector, name, ports and NoSchedule taints."""
+    """Whether a pod passes the quick checks: resources, selector, name, ports and NoSchedule taints."""
     there = objects.pods_on(node.name).values()
     return (
         _has_room(pod, node, list(there), gates)

@@ -31,7 +31,7 @@ class Nominator:
             self._pods.setdefault(wanted, {})[identity(pod)] = pod
 
     def update(self, old: Pod | None, new: Pod) -> None:
-        """Take a pod's new version; what is only decided here survives an update that says nothing of it."""
+        """Record a pod's new version; a local nomination survives an update that has none."""
         decided: str | None = None
         before = (old.status.nominated_node_name if old is not None else None) or ""
         if not before and not new.status.nominated_node_name:

@@ -11,7 +11,7 @@ TIME: Final = "time"
 
 
 def next_work(queue: SchedulingQueue) -> tuple[int, str] | None:
-    """Return when the queue next has something to do by itself, and what; None if nothing waits for time.
+    """Return the time and kind of the queue's next periodic work; None if there is none.
 
     At one time the tick comes before the flush, and the flush before the time event.
     """
@@ -42,12 +42,12 @@ def work_until(queue: SchedulingQueue, time: int) -> Iterator[tuple[int, str]]:
     ----------
     queue : SchedulingQueue
     time : int
-        Where the clock stops (nanoseconds); work that is due right then is done.
+        The time at which the clock stops (nanoseconds), inclusive.
 
     Yields
     ------
     (int, str)
-        When something was done, and what, after it was done.
+        The time and kind of each piece of work, after it is done.
     """
     while (due := next_work(queue)) is not None and due[0] <= time:
         when, name = due

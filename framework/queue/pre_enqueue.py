@@ -29,7 +29,7 @@ class PreEnqueue:
     profiles : mapping
         By schedulerName.
     objects : ObjectStore
-        Where resource claims are looked up.
+        The store in which ResourceClaims are looked up.
     gates : FeatureGates
     preempting : set of str
         The identities of pods whose victims are still being deleted; the preempting component keeps it up to

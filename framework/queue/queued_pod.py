@@ -36,13 +36,13 @@ class QueuedPod:
     expiration : int or None
         When its backoff ends, once that was asked.
     traits : dict
-        What each plugin's hints read of `traits_of`, once that was asked.
+        The cached fields of `traits_of` that each plugin's hints read.
     traits_of : Pod or None
         The version of the pod that `traits` describe.
     key : str
         `namespace/name`; no other version of the pod has another one, nor the next two.
     uid : str
-        What tells it from a later pod of the same name.
+        Distinguishes it from a later pod of the same name.
     scheduler : str
         The profile that it asks for.
     """
@@ -76,7 +76,7 @@ class QueuedPod:
 
     @property
     def rejectors(self) -> set[str]:
-        """All plugins that rejected it, by whatever status."""
+        """All plugins that rejected it, with any status."""
         return self.unschedulable_plugins | self.pending_plugins
 
     @property

@@ -32,7 +32,7 @@ _OWN_FIELDS: Final = frozenset(
         "poppedWith",
     }
 )
-"""What a step's answer consists of; in the input they are ignored."""
+"""The output fields of a step; they are ignored in the input."""
 
 
 def replay(
@@ -40,8 +40,8 @@ def replay(
 ) -> dict[str, Any]:
     """Run a script.
 
-    Ticks and flushes run on their own, at their times, before the steps of the same time; they are written
-    down where they change something or the script lists them.
+    Ticks and flushes run automatically, before the steps with the same time. They are recorded if they change
+    something or the script lists them.
 
     Parameters
     ----------

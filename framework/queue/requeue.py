@@ -1,4 +1,4 @@
-"""The pods that an event makes worth another attempt.
+"""The pods that an event requeues.
 
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (isPodWorthRequeuing), KEP-4247.
 """
@@ -95,7 +95,7 @@ class Judge:
         Returns
         -------
         dict
-            Pods and how they go back; pods that are left out stay.
+            The requeue strategy of each pod; omitted pods stay in place.
         """
         if not len(waiting):
             return {}

@@ -61,7 +61,7 @@ class SchedulingQueue:
     Parameters
     ----------
     objects : ObjectStore
-        The cluster as the scheduler sees it. The caller changes it before telling the queue of the change.
+        The cluster as the scheduler sees it. The caller changes it before notifying the queue.
     clock : VirtualClock
         Moved by the caller, never backwards.
     configuration : KubeSchedulerConfiguration, optional
@@ -151,7 +151,7 @@ class SchedulingQueue:
         self._transitions.to_active(self._new(pod), _ADDED)
 
     def update(self, old: Pod, new: Pod) -> None:
-        """Record a waiting pod's new version, which may be what it waits for."""
+        """Record a pending pod's new version, which may requeue it."""
         happened = [Occurrence(event, old, new) for event in pod_events(old, new)]
         if self.hints_enabled and identity(new) in self._in_flight:
             for occurrence in happened:
@@ -197,10 +197,10 @@ class SchedulingQueue:
             self._move_request_cycle = self.cycle
 
     def punish(self, pod: Pod) -> None:
-        """Have a waiting pod tried again, but as after an error: what was begun for it has failed.
+        """Retry a pending pod as after an error, because an operation started for it has failed.
 
-        Its backoff counts from now, and nobody takes it out of backoffQ early. One in flight is retried after
-        its backoff if it fails.
+        Its backoff counts from now, and it is never popped from backoffQ early. A pod in flight is retried
+        after its backoff if it fails.
         """
         item = self._transitions.unschedulable.get(pod.key) or self._transitions.backoff.get(pod.key)
         if item is None:
@@ -239,8 +239,7 @@ class SchedulingQueue:
     def pull_group(self, item: QueuedPod) -> list[QueuedPod]:
         """Take the other members of a popped pod's group or tree from wherever they wait: it is tried as one.
 
-        Upstream does so whatever they wait for, their backoff included (PopSpecificPod); those that a gate
-        keeps out stay.
+        Upstream pops them from any queue, even during their backoff (PopSpecificPod). Gated pods stay.
         """
         unit = self.trees.unit(item.pod)
         if unit is None:
@@ -304,7 +303,7 @@ class SchedulingQueue:
         return QueuedPod(pod, self.clock.now, self._sequence)
 
     def _after_attempt(self, item: QueuedPod) -> Strategy:
-        """Return how a pod goes back, by what happened while it was in flight."""
+        """Return a pod's requeue strategy, given the events while it was in flight."""
         if not item.rejectors:
             return Strategy.AFTER_BACKOFF
         if not self.hints_enabled:
@@ -384,7 +383,7 @@ class SchedulingQueue:
     def next_tick(self) -> int | None:
         """Return the next whole second at which a tick moves a pod, None without pods in backoffQ."""
         completion = self._transitions.backoff.next_completion()
-        # What was due by now has been seen to.
+        # All work due by now is done.
         return None if completion is None else max(completion, floor_to_second(self.clock.now) + SECOND)
 
     def next_flush(self) -> int | None:
@@ -395,7 +394,7 @@ class SchedulingQueue:
         return (max(oldest + self.max_in_unschedulable, self.clock.now) // FLUSH_EVERY + 1) * FLUSH_EVERY
 
     def next_time(self) -> int | None:
-        """Return the next multiple of 30 seconds, None where no waiting pod can wait for time."""
+        """Return the next multiple of 30 seconds, None if no waiting pod can wait for time."""
         waiting = self._transitions.unschedulable
         if not self._timed or len(waiting) == waiting.n_gated:
             return None

@@ -71,7 +71,7 @@ class Transitions:
             self.backoff.remove(key)
 
     def requeue(self, item: QueuedPod, strategy: Strategy, event: str) -> str:
-        """Put a pod where it belongs now.
+        """Move a pod to the appropriate queue.
 
         Parameters
         ----------

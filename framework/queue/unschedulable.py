@@ -125,7 +125,7 @@ class UnschedulablePods:
 
 
 def _traits(item: QueuedPod, plugin: str, hints: HintMap) -> Hashable:
-    """Return what a plugin's hints read of a pod; a version is only looked at once."""
+    """Return the fields of a pod that a plugin's hints read, cached for each version."""
     if item.traits_of is not item.pod:
         item.traits, item.traits_of = {}, item.pod
     if plugin not in item.traits:

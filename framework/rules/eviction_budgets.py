@@ -31,7 +31,7 @@ class EvictionBudget:
     Attributes
     ----------
     index : int
-        Its place among those that select pods at all, in input order.
+        Its position among the budgets that select any pod, in input order.
     key : str
         `namespace/name`.
     allowed : int
@@ -104,6 +104,6 @@ def possible_gains(cluster: Cluster, pods: Iterable[int]) -> Counter[int]:
 
 
 def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, EvictionBudget]:
-    """Return those of the pods that a budget refuses, in whatever order they are replaced."""
+    """Return the pods that a budget protects in every order of replacement."""
     gains = possible_gains(cluster, pods)
     return {i: b for i in pods for b in covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}

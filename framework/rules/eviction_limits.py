@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def spared(cluster: Cluster) -> Bools | None:
-    """Return which pods no plan evicts, bool[P]; None where no limit spares any.
+    """Return which pods no plan evicts, bool[P]; None if no limit spares any.
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
@@ -47,7 +47,7 @@ def broken_limits(cluster: Cluster, evicted: Collection[int], violations: int) -
     Parameters
     ----------
     evicted : collection of int
-        Who is evicted; pods that terminate in the input count in no limit.
+        The evicted pods; pods that terminate in the input count towards no limit.
     violations : int
         How many of them break a budget.
     """

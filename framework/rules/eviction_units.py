@@ -23,23 +23,23 @@ if TYPE_CHECKING:
 
 
 def evicted_with(cluster: Cluster, group: Group) -> Group | None:
-    """Return what a PodGroup's members are evicted with: it, a group above it, None for each alone."""
+    """Return the eviction unit of a PodGroup's members: the group, an ancestor, or None if individual."""
     whole = [item for item in (group, *above(cluster, group)) if item.evicted_whole]
     return whole[-1] if whole else None
 
 
 def units(cluster: Cluster) -> tuple[Group, ...]:
-    """Return the groups, and groups of groups, of which running pods leave all together or not at all."""
+    """Return the groups and composite groups whose running pods are evicted all together or not at all."""
     return cluster.memo("eviction units", partial(_units, cluster))
 
 
 def unit_group(cluster: Cluster, i: int) -> Group | None:
-    """Return the group that a running pod is evicted with, None where it is evicted by itself."""
+    """Return the group that a running pod is evicted with, None if it is evicted by itself."""
     return cluster.memo("unit of pod", partial(_by_pod, cluster)).get(i)
 
 
 def preemptor_nodes(cluster: Cluster, i: int) -> tuple[int, ...]:
-    """Return the nodes where a newcomer may be a running pod's preemptor, in the order of their numbers."""
+    """Return the nodes on which a newly scheduled pod may preempt a running pod, in index order."""
     group = unit_group(cluster, i)
     if group is None:
         return (cluster.pods[i].initial_node,)

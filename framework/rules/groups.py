@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 TOO_FEW: Final = "waiting for minCount pods from a gang to appear in scheduling queue"
 OFF_KEY: Final = -1
-"""Where a node without the label is, among the domains of `pinned_domains`."""
+"""The domain of a node without the label, in `pinned_domains`."""
 
 # Versions in which all pods of a group must have the group's priority (KEP-5710, beta).
 _ONE_PRIORITY: Final = frozenset({"scheduling.k8s.io/v1alpha3", "scheduling.k8s.io/v1beta1"})
@@ -44,7 +44,7 @@ class Group:
     index : int
         Its place in `groups`.
     key : str
-        `namespace/name` of the PodGroup; in v1alpha1 `namespace/workload/podGroup` with `/replicaKey` where
+        `namespace/name` of the PodGroup; in v1alpha1 `namespace/workload/podGroup`, with `/replicaKey` if
         there is one.
     name : str
         The key without the namespace.
@@ -76,11 +76,11 @@ class Group:
     evicted_whole : bool
         Whether running members may only be evicted all together (disruptionMode `all`).
     unit : tuple of int
-        Running members that the group's own mode evicts all together or not at all: those that do not
-        terminate in the input. Empty where each may be evicted by itself (`eviction_units.units` says which
-        units there are: a group of groups takes those of the groups below it).
+        The running members that the group's own mode evicts all together or not at all, excluding those that
+        terminate in the input. Empty if members may be evicted individually. `eviction_units.units` gives the
+        effective units, since a composite group absorbs those of the groups below it.
     priority : int or None
-        The group's own priority, None where it states none.
+        The group's own priority, None if it states none.
     cycle : WorkloadCycle
         The variant that schedules it.
     parent : str
@@ -117,12 +117,12 @@ class Group:
 
     @property
     def constrained(self) -> bool:
-        """Whether the group asks for anything at all: to start together, or to be in one domain."""
+        """Whether the group must start together or stay in one domain."""
         return self.min_count is not None or bool(self.topology_keys)
 
 
 class _Rules(NamedTuple):
-    """What the object says that a reference names."""
+    """The rules of the object that a reference names."""
 
     spec: GroupSpec
     version: str
@@ -134,13 +134,13 @@ def groups(cluster: "Cluster") -> tuple[Group, ...]:
 
 
 def group_of(cluster: "Cluster", i: int) -> Group | None:
-    """Return the group that pod i names, None where it names none."""
+    """Return the group that pod i names, None if it names none."""
     number = cluster.memo("group of pod", partial(_by_member, cluster)).get(i)
     return None if number is None else groups(cluster)[number]
 
 
 def pinned_domains(cluster: "Cluster", state: "State", group: Group, key: str) -> frozenset[int]:
-    """Return the domains of a key in which members stand in a state, `OFF_KEY` for nodes without the label.
+    """Return the domains of a key that members occupy, with `OFF_KEY` for nodes without the label.
 
     Empty: nothing is decided.  One domain: all further members go there.  More than one, or `OFF_KEY`: no
     further member is placed.
@@ -277,7 +277,7 @@ def _keys(topology: Sequence[TopologyConstraint], mode: Literal["Required", "Pre
 
 
 class _Trees:
-    """What the members of trees have in common."""
+    """Data shared by the members of trees."""
 
     def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)
@@ -298,7 +298,7 @@ class _Trees:
         return (spec.parent_composite_pod_group_name or "") if self._native or spec.translated_from else ""
 
     def waits(self, reference: GroupName) -> str | None:
-        """Say what the tree of a PodGroup waits for."""
+        """Return why the tree of a PodGroup waits."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
         return self._hierarchy.waits(reference.key, self._known)
 
@@ -329,7 +329,7 @@ def _waits(
     known: int,
     trees: _Trees,
 ) -> str | None:
-    """Return what GangScheduling's PreEnqueue waits for: the object, its tree, or enough pods."""
+    """Return why GangScheduling's PreEnqueue waits: for the object, its tree, or enough pods."""
     if not cluster.gates.enabled("GangScheduling"):
         return None
     if rules is not None and trees.parent(rules.spec):
@@ -342,7 +342,7 @@ def _waits(
 def missing_of_group(
     name: GroupName, *, exists: bool, workload: bool, least: int | None, known: int
 ) -> str | None:
-    """Say what a group's pods wait for before they may be tried, in upstream's words; None for nothing.
+    """Return upstream's message for why a group's pods may not be tried yet; None if they may.
 
     Parameters
     ----------
@@ -366,7 +366,7 @@ def missing_of_group(
 def _at_odds(
     reference: GroupName, rules: _Rules | None, pods: Sequence["PodInfo"], cycle: WorkloadCycle
 ) -> str | None:
-    """Say why a group's cycle ends in an error: its queued pods differ where they must not.
+    """Return the error for a group whose queued pods differ in a field that must be equal.
 
     v1alpha1 has no cycle for a group, and no such rule. A group that states no priority takes that of its
     pods.

@@ -79,7 +79,7 @@ class Hierarchy:
         return path[-1] in self.composites and not parent_of(self.composites[path[-1]])
 
     def waits(self, key: str, known: Mapping[str, int]) -> str | None:
-        """Say what a PodGroup with a parent waits for; None where its tree may be tried.
+        """Return why a PodGroup with a parent waits; None if its tree may be tried.
 
         Parameters
         ----------
@@ -102,7 +102,7 @@ class Hierarchy:
         return f"the parents of composite pod group {_quoted(again)} form a circle" if again else ""
 
     def _fault(self, root: str) -> str:
-        """Say what is wrong with the layout below a root, empty for nothing."""
+        """Return the fault in the layout below a root; empty if there is none."""
         if self.is_too_deep(root):
             return f"composite pod group {_quoted(root)} has more than {MOST_LEVELS} levels"
         references = (self.spec(node).workload_ref for node in self.below(root))
@@ -127,7 +127,7 @@ class Hierarchy:
         return found
 
     def spec(self, node: Child) -> PodGroupSpec:
-        """Return what the object of a node says."""
+        """Return the specification of a tree node's object."""
         return (self.composites[node.key] if node.composite else self.pod_groups[node.key]).spec
 
     def _ready(self, node: Child, known: Mapping[str, int]) -> bool:
@@ -139,7 +139,7 @@ class Hierarchy:
 
 
 def groups_needed(spec: PodGroupSpec) -> int:
-    """Return how many children of a CompositePodGroup must stand: `minGroupCount`, 1 without a gang."""
+    """Return how many children a CompositePodGroup needs: `minGroupCount`, or 1 without a gang."""
     gang = spec.scheduling_policy.gang
     return 1 if gang is None else gang.min_group_count or 1
 

@@ -155,7 +155,7 @@ def _factory(cluster: Cluster) -> PodFactory:
 
 
 def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
-    """Return why running pod i may not move, whatever other pods do; None if it may."""
+    """Return why running pod i may not move, regardless of other pods; None if it may."""
     info = cluster.pods[i]
     pod, annotations = info.pod, info.pod.metadata.annotations
     if is_daemon(pod) or is_mirror(pod):

@@ -1,4 +1,4 @@
-"""Input of the resource scorers: for some resources, what nodes have and what would be taken of it.
+"""Input of the resource scorers: the nodes' allocatable and requested amounts of some resources.
 
 Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 """
@@ -33,7 +33,7 @@ class ScoredResources:
     rows : rows
         Their numbers.
     request : int[R, 1]
-        What the pod adds.
+        The amounts that the pod adds.
     weights : int64[R, 1]
     defaulted : rows
         Which of the R count with the scorer's defaults for containers that request nothing: cpu and memory
@@ -56,7 +56,7 @@ class ScoredResources:
         ----------
         cluster : Cluster
         i : int
-            A resource other than cpu, memory and ephemeral-storage that it does not request is left out.
+            Resources other than cpu, memory and ephemeral-storage are omitted unless the pod requests them.
         resources : sequence of ResourceSpec
             As configured.
         defaults : bool
@@ -85,7 +85,7 @@ class ScoredResources:
         has : bool[R, K]
             Whether the node has any of the resource.
         offered : int[R, K]
-            How much it has; 1 where it has none, to divide by.
+            The node's allocatable amount, with 1 in place of 0 so that it can be a divisor.
         taken : int[R, K]
             How much is taken with the pod there.
         """

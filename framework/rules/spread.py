@@ -43,7 +43,7 @@ class SpreadConstraint:
     topology_key : str
     max_skew : int
     min_domains : int
-        1 where it is unset, or the gate is off.
+        1 if it is unset, or the gate is off.
     selector : CompiledSelector or None
         With `matchLabelKeys` merged in; None matches nothing.
     when : str
@@ -51,7 +51,7 @@ class SpreadConstraint:
     affinity_policy, taints_policy : str
         `Honor` or `Ignore`: nodes that a pod may not use take part in the count or not.
     criteria : tuple of str
-        KEP-3990, empty where the gate is off.
+        KEP-3990, empty if the gate is off.
     fallen_back : bool
         Whether all criteria hold for the pod in the input: then it is soft in this round.
     self_match : bool
@@ -120,7 +120,7 @@ def _present(constraint: TopologySpreadConstraint, labels: Mapping[str, str]) ->
 
 
 def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
-    """Return the arguments of PodTopologySpread in the pod's profile; None where it is not used there."""
+    """Return the arguments of PodTopologySpread in the pod's profile; None if the plugin is disabled."""
     profile = cluster.profiles.get(info.scheduler)
     if profile is None or not (
         profile.filters(names.POD_TOPOLOGY_SPREAD) or profile.scores(names.POD_TOPOLOGY_SPREAD)
@@ -132,8 +132,8 @@ def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
 def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return all constraints of pod i in the order written: its own, or its profile's defaults.
 
-    One own constraint of either kind switches the defaults off. Default constraints select what the pod's
-    services and its controller select together; where that is nothing there are none.
+    Any constraint of the pod's own, hard or soft, disables the defaults. Default constraints combine the
+    selectors of the pod's services and its controller; if that selector is empty, there are none.
     """
     info = cluster.pods[i]
 
@@ -157,7 +157,7 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
 def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints that keep pod i from nodes: DoNotSchedule and not fallen back.
 
-    Empty where the pod's profile does not filter with PodTopologySpread.
+    Empty if the pod's profile does not filter with PodTopologySpread.
     """
     profile = cluster.profiles.get(cluster.pods[i].scheduler)
     if profile is None or not profile.filters(names.POD_TOPOLOGY_SPREAD):
@@ -173,7 +173,7 @@ def soft_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]
 def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return the DoNotSchedule constraints of pod i whose fallback criteria all hold (KEP-3990).
 
-    Empty where the pod's profile does not filter with PodTopologySpread: there they never rejected a pod.
+    Empty if the pod's profile does not filter with PodTopologySpread, since they then never rejected a pod.
     """
     profile = cluster.profiles.get(cluster.pods[i].scheduler)
     if profile is None or not profile.filters(names.POD_TOPOLOGY_SPREAD):
@@ -182,7 +182,7 @@ def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstrain
 
 
 def requires_all_keys(cluster: "Cluster", i: int) -> bool:
-    """Whether nodes that lack a soft constraint's key are left out of pod i's score.
+    """Whether nodes that lack a soft constraint's key are ignored in pod i's score.
 
     They are, unless the constraints are the system's defaults.
     """
@@ -253,7 +253,7 @@ def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple
 
 
 def count_matcher(cluster: "Cluster", constraint: SpreadConstraint) -> Matcher | None:
-    """Return the matcher of the pods that a constraint counts; None where it counts none.
+    """Return the matcher of the pods that a constraint counts; None if it counts none.
 
     Counting ignores a selector that asks for nothing, although such a selector matches the pod itself.
     """

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 
 def unsupported(cluster: "Cluster") -> list[str]:
-    """Return one line for each need, naming the object and the feature; empty where everything is built."""
+    """Return one line for each unsupported feature in use, naming the object and the feature."""
     return list(_half_devices(cluster))
 
 
 def require_supported(cluster: "Cluster") -> None:
-    """Refuse an instance that needs what is not built.
+    """Reject an instance that needs an unsupported feature.
 
     Raises
     ------
@@ -37,7 +37,7 @@ def require_supported(cluster: "Cluster") -> None:
 def _half_devices(cluster: "Cluster") -> Iterator[str]:
     """Find profiles that choose devices and never write them down.
 
-    Claims would stay in allocation for ever, or be allocated by every pod anew.
+    Claims would stay in allocation for ever, or be reallocated by every pod.
     """
     index = device_index(cluster)
     if index is None:

@@ -41,7 +41,7 @@ def terminating_in_the_way(
 
 
 def causes(rows: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
-    """Yield what keeps a pod from the nodes of an explanation: kind, nodes, names, text.
+    """Yield the causes that exclude a pod from an explanation's nodes: kind, nodes, names, message.
 
     Parameters
     ----------

@@ -65,7 +65,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
             return Diagnosis(*found)
     if not cluster.n_nodes:
         return Diagnosis(NO_NODES)
-    # Pods alike hear the same about one state, as far as they are nominated to the same node.
+    # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
     known: dict[Hashable, tuple[_Moment, Diagnosis]] = cluster.memo("diagnoses", dict)
     nominated = state.nominated.get(i)
     for kind in (kind_of(cluster, state, i), info.cls):
@@ -105,7 +105,7 @@ def _spent(cluster: "Cluster", state: "State") -> Ledger:
 
 
 def _judge(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
-    """Diagnose pod i; return also what all have in common who hear the same."""
+    """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
     framework = framework_for(cluster, i)
     result = framework.filter_all(state, i, nominated=True)
     # errors and PreFilter's refusals name the pod's claims

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 _NEAR: Final = 3
 _ALIKE: Final = 0.75
-"""How many names are offered where a pod is not found, and how much alike they must be."""
+"""The number of names suggested for an unknown pod, and their minimum similarity."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -66,7 +66,7 @@ class Rejection:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Moment:
-    """A pod's turn: the state in which it is tried, its cycle, the budgets, and what it is told."""
+    """A pod's turn: the state in which it is tried, its cycle, the budgets, and its message."""
 
     state: State
     cycle: Cycle
@@ -85,12 +85,12 @@ def explain(
     ----------
     snapshot : Snapshot
     name : str
-        `namespace/name`, or the name alone where it is the only one.
+        `namespace/name`, or the name alone if it is unique.
     alone : bool
         Whether the pod is tried before all others, in the state of the input, instead of at its turn in the
         queue, after the pods before it were placed.
     watch : ProgressListener
-        Hears of the pods indexed.
+        Receives progress in pods indexed.
 
     Returns
     -------
@@ -101,7 +101,7 @@ def explain(
     Raises
     ------
     KubestowError
-        Where there is no such pod, or it is not waiting to be scheduled.
+        If there is no such pod, or it is not waiting to be scheduled.
     """
     cluster = build_cluster(snapshot, watch)
     require_supported(cluster)
@@ -134,7 +134,7 @@ def find_pod(cluster: Cluster, name: str) -> int:
     Raises
     ------
     KubestowError
-        Where it is none of the cluster's, more than one, or one that is not to be placed.
+        If the name matches no pod or several, or the pod is not to be placed.
     """
     found = [pod for pod in cluster.snapshot.pods if name in (pod.key, pod.name)]
     instance = cluster.snapshot.name
@@ -183,7 +183,7 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
 
 
 def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
-    """Schedule what is before pod i in the queue, then try pod i."""
+    """Schedule the pods ahead of pod i in the queue, then try pod i."""
     state, ledger = opening(cluster), Ledger(cluster)
     for unit in () if alone else units(cluster, cluster.pending):
         if isinstance(unit, Group):
@@ -265,7 +265,7 @@ def _distance(rejections: Sequence[Rejection]) -> tuple[float, float, float]:
 
 
 def _scores(cycle: Cycle, n: int) -> dict[str, Any]:
-    """Return what a node that fits scored; nulls where it was the only one."""
+    """Return the scores of a feasible node; nulls if it was the only one."""
     place = np.flatnonzero(cycle.feasible == n)
     if not cycle.scores or not place.size:
         return {"scores": None, "total": None}
@@ -316,7 +316,7 @@ def _asked(result: FilterResult, state: State, i: int, n: int, beside: Sequence[
 
 
 def _preemption(cluster: Cluster, moment: _Moment, result: FilterResult, n: int) -> dict[str, Any] | None:
-    """Say what evictions would do on a node; None where the pod may not or need not evict."""
+    """Describe the effect of evictions on a node; None if the pod may not or need not evict."""
     cycle, made = moment.cycle, moment.cycle.preemption
     if made is None or made.ineligible or cycle.result is None:
         return None

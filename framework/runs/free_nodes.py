@@ -135,8 +135,8 @@ class _Movable:
     def at_most(self) -> int:
         """Return how many nodes beside the free ones can be free at most.
 
-        The others hold all that can move: of each node no more than it has beside what stands, or than is on
-        it now, counts.
+        The other nodes must hold all movable pods. Each contributes its capacity less its immovable pods, or
+        its current load if that is larger.
         """
         cluster = self.cluster
         moving, least = np.zeros_like(self._standing), np.zeros_like(self._standing)
@@ -154,7 +154,7 @@ class _Movable:
 
 
 def _taken(cluster: Cluster, pods: Sequence[int]) -> Ints:
-    """Return what pods take together: of each resource, and how many they are."""
+    """Return the pods' total usage of each resource, and their number."""
     return np.append(cluster.usage[pods].sum(axis=0), len(pods))
 
 
@@ -166,7 +166,7 @@ def _fewest(room: Ints, amount: int) -> int:
 
 
 def _simple(cluster: Cluster, i: int) -> bool:
-    """Whether first fit knows what a pod takes where it comes to."""
+    """Whether first fit can compute a pod's usage on its new node."""
     info, pod = cluster.pods[i], cluster.pods[i].pod
     spec = pod.spec
     return (
@@ -185,7 +185,7 @@ class _Emptying:
     Parameters
     ----------
     twins : mapping
-        Pod to the pod that is made again in its place.
+        The replacement of each pod.
     """
 
     def __init__(self, movable: _Movable, twins: Mapping[int, int]) -> None:
@@ -247,7 +247,7 @@ class _Emptying:
         return int(nodes[self._rank[nodes].argmin()]) if len(nodes) else -1
 
     def _charged(self, pods: Sequence[int]) -> Mapping[int, int] | None:
-        """Return what budgets allow after these pods are evicted; None where they do not allow that."""
+        """Return the budgets' allowances after evicting these pods; None if they forbid it."""
         left = dict(self._allowed)
         for i in pods:
             for budget in budgets_of(self._cluster, i):

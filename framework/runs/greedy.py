@@ -63,7 +63,7 @@ class GreedyOutcome:
 
 
 def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = unwatched) -> GreedyOutcome:
-    """Run passes over the pending pods until one changes nothing; `watch` hears of the pods tried."""
+    """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods."""
     run = _Run(cluster, watch)
     while run.one_pass():
         pass
@@ -80,7 +80,7 @@ class _Run:
         # A nomination of the input has no victims of its own.
         self._expected: dict[int, tuple[int, ...]] = {}
         self._hopeless: set[tuple[Hashable, int, int]] = set()
-        # Who is told, in the pass that is run, to wait for a terminating pod on the nominated node.
+        # The pods that, in the current pass, wait for a terminating pod on their nominated node.
         self._told_to_wait: set[int] = set()
         # The nominations that passes have ended with since a pod was last bound or left.
         self._seen: set[frozenset[tuple[int, int]]] = set()
@@ -108,7 +108,7 @@ class _Run:
         if len(self.outcome.steps) > before:
             self._seen.clear()
             return True
-        # A group that is nominated without victims, and not bound, loses its nominations in every pass anew.
+        # A group that is nominated without victims, and not bound, loses its nominations again in every pass.
         ended = frozenset(self._state.nominated.items())
         again = ended in self._seen
         self._seen.add(ended)
@@ -132,7 +132,7 @@ class _Run:
         self._note(cycle)
 
     def _try_group(self, group: Group, leaving: dict[int, int]) -> None:
-        """Run a group's cycle; nothing happens where it has just failed and nothing has changed since."""
+        """Run a group's cycle, unless it has just failed and nothing has changed since."""
         state = self._state
         key = (~group.index, state.version, state.nominations_version)  # below the numbers of classes
         if key in self._hopeless:
@@ -152,13 +152,13 @@ class _Run:
                 self.outcome.nominations[own.pod] = (own.node, self._expected.get(own.pod, ()))
         self._depart(departures, leaving)
         cycle.happen(state, self._ledger)
-        freed: set[str] = set()  # members that fail alike free the same claim, once
+        freed: set[str] = set()  # members with the same failure free the same claim, once
         for own in outcomes:
             self._note(replace(own, deallocated="") if own.deallocated in freed else own)
             freed.add(own.deallocated)
 
     def _depart(self, departures: Sequence[tuple[int, int]], leaving: dict[int, int]) -> None:
-        """Note who is evicted and for whom; who terminates already is not marked again."""
+        """Record the victims and their preemptor; terminating pods are not marked again."""
         self._ledger.count(j for j, _ in departures)
         for j, i in departures:
             if not self._state.terminating[j] and j not in leaving:
@@ -166,7 +166,7 @@ class _Run:
             leaving.setdefault(j, i)
 
     def _note(self, cycle: Cycle) -> None:
-        """Write down what a cycle has changed."""
+        """Record the changes of a cycle."""
         if cycle.deallocated:
             self.outcome.steps.append(Deallocate(claim_keys(self._cluster).index(cycle.deallocated)))
         if cycle.outcome == "bound":
@@ -199,7 +199,7 @@ class _Run:
         return lost
 
     def _enough(self, bound: Sequence[int], group: Group | None) -> bool:
-        """Whether what was bound by nominations stands: a pod by itself, a group, every group of a tree."""
+        """Whether the pods bound by nomination suffice: a single pod, a group, or every group of a tree."""
         if group is None:
             return bool(bound)
         where = {i: int(self._state.node_of[i]) for i in group.members if self._state.node_of[i] >= 0}
@@ -208,8 +208,8 @@ class _Run:
     def _worth_waiting(self, i: int, node: int) -> bool:
         """Whether a nominated pod passes once the pods that terminate on its node are gone.
 
-        Where it does not, kube-scheduler clears the nomination as soon as they are: what came meanwhile has
-        taken the room, and the nomination must not keep the rest of the node empty.
+        If not, kube-scheduler clears the nomination as soon as they are gone: other pods have taken the
+        capacity, and the nomination must not keep the rest of the node empty.
         """
         later = self._state.copy()
         for j in np.flatnonzero((later.node_of == node) & later.terminating).tolist():

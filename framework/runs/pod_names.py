@@ -6,13 +6,13 @@ from ...models.errors import KubestowError
 from ...models.snapshot import Snapshot
 
 _KINDS: Final = ("pod/", "pods/", "po/")
-"""What kubectl writes and takes before a pod's name."""
+"""The prefixes that kubectl prints and accepts before a pod's name."""
 
 _DEFAULT: Final = "default"
 
 
 def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> str:
-    """Return `namespace/name` of the pod that is meant, or the name as it is where that is not decided here.
+    """Return `namespace/name` of the intended pod, or the unchanged name if it cannot be resolved.
 
     Parameters
     ----------
@@ -20,12 +20,12 @@ def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> st
     name : str
         `namespace/name`, a name, or either after `pod/`.
     namespace : str, optional
-        Where a name is looked for. Without it, of several pods with one name it is the one in `default`.
+        The namespace to search. Without it, `default` wins among several pods with the same name.
 
     Raises
     ------
     KubestowError
-        Where the name has a namespace, and it is another one, or only other namespaces have such a pod.
+        If the name includes a different namespace, or only other namespaces have such a pod.
     """
     keys = {pod.key for pod in snapshot.pods}
     if name not in keys:  # a namespace may be called `pod`

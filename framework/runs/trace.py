@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 
 
 def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, Any]:
-    """Return the contract's document for one pass over a snapshot; `watch` hears of the cycles.
+    """Return the trace document for one pass over a snapshot; `watch` receives progress in cycles.
 
     Raises
     ------
     KubestowError
-        Where a pending pod needs what is not built.
+        If a pending pod needs an unsupported feature.
     """
     cluster = build_cluster(snapshot, watch)
     require_supported(cluster)
@@ -94,7 +94,7 @@ def _members(cluster: Cluster, state: State, cycle: "GroupCycle", ledger: Ledger
 
 
 def _document(cluster: Cluster, state: State, cycle: Cycle) -> dict[str, Any]:
-    """Write one cycle; the state must still be what it was."""
+    """Describe one cycle; the state must be unchanged."""
     complete(framework_for(cluster, cycle.pod), state, cycle)
     names = cluster.node_names
     result = cycle.result

@@ -52,11 +52,11 @@ class Counters:
         ----------
         matcher : Matcher
         bins : Bins or None
-            What to count by; None counts by node.
+            The bins to count by; None counts by node.
         node_of : int32[P]
-            Where pods are now, -1 for nowhere.
+            The current node of each pod, -1 for none.
         terminating : bool[P] or None
-            Which pods are left out; None counts them all.
+            The pods to exclude; None counts all.
 
         Returns
         -------

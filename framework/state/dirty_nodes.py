@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 _series = count(1)
 
 _LONGEST: Final = 4096
-"""More changes than this are forgotten: a cache that missed them starts anew."""
+"""The longest change log kept; a cache that is further behind is rebuilt."""
 
 
 class Moment(NamedTuple):
@@ -45,7 +45,7 @@ class DirtyNodes:
         return self._moment
 
     def since(self, moment: Moment) -> list[int] | None:
-        """Return the nodes that have changed, each at least once; None where that is not known any more."""
+        """Return the changed nodes, each at least once; None if the log no longer covers them."""
         if moment.series != self._series:
             return None
         return self._nodes[moment.length :]

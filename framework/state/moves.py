@@ -1,4 +1,4 @@
-"""The steps of a round: what may happen to a state, in indices of pods, nodes and claims."""
+"""The steps of a round, as changes to a state, in indices of pods, nodes and claims."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ Move: TypeAlias = Bind | Mark | Leave | Deallocate
 
 @dataclass(frozen=True, slots=True)
 class Cordon:
-    """A node takes no more pods that are moved, whatever they tolerate."""
+    """A node accepts no more moved pods, regardless of their tolerations."""
 
     node: int
 
@@ -59,7 +59,7 @@ class Uncordon:
     node: int
 
 
-# What may happen while running pods are moved; pods terminate and leave in a plan of moves without preemptor.
+# The steps of moving running pods; in a plan of moves, pods terminate and leave without a preemptor.
 Change: TypeAlias = Bind | Mark | Leave | Cordon | Uncordon
 
 

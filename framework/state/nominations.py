@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _MOST_PRIORITIES: Final = 8
-"""For how many priorities room is kept; the ones not asked for longest go first."""
+"""The number of priorities cached; the least recently used are dropped first."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Expected:
-    """What some nominated pods would take on each node.
+    """The resources that some nominated pods would use on each node.
 
     Attributes
     ----------
@@ -66,7 +66,7 @@ class Nominations:
     in_flight : frozenset of int
         The pods that are no longer in the queue.
     dirty_nodes : DirtyNodes
-        Where nominations have changed.
+        The nodes whose nominations have changed.
     """
 
     __slots__ = (
@@ -118,11 +118,11 @@ class Nominations:
         return tuple(j for j in there if j not in self.in_flight) if self.in_flight else there
 
     def beside(self, i: int, n: int) -> Beside:
-        """Return whom pod i must leave room for on node n: others nominated to it, of no lower priority."""
+        """Return the pods that pod i must allow for on node n: other nominees of no lower priority."""
         return self._beside(i, self._on.get(n, ()), self.in_flight)
 
     def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Beside]:
-        """Return what answers as `beside` does now, also later on; for some nodes only."""
+        """Return a frozen version of `beside`, for some nodes only."""
         on, flying = {n: self._on[n] for n in nodes}, self.in_flight
         return lambda n: self._beside(i, on.get(n, ()), flying)
 
@@ -133,7 +133,7 @@ class Nominations:
         return Beside(named, empty)
 
     def all_beside(self, i: int) -> dict[int, list[int]]:
-        """Return the pods of `beside` for every node where there are any, by node in input order."""
+        """Return the pods of `beside` for every node that has any, in input order."""
         return {n: found for n in sorted(self._on) if (found := self.beside(i, n).pods)}
 
     def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
@@ -148,7 +148,7 @@ class Nominations:
         return named, self._at[named].astype(np.int64)
 
     def expected(self, i: int) -> Expected:
-        """Return what the pods of `beside` would take; of this moment, not to be written to."""
+        """Return the current total usage of the pods of `beside`; read-only."""
         least = self._pods[i].priority
         found = self._expected.pop(least, None)
         if found is None:

@@ -43,9 +43,9 @@ class State:
     requested : int[R, N], nonzero : int[2, N], pod_count : int64[N]
         Sums over the pods of each node; dtype as in `Cluster.allocatable`.
     volumes : VolumeState or None
-        What pods hold of volumes, and what a round binds; None where no pod has any of interest.
+        The volumes that pods use and that the round binds; None if no pod has a relevant volume.
     claims : ClaimState or None
-        Which claims have which devices; None where nothing has to do with devices.
+        The devices allocated to each claim; None if the cluster uses no devices.
     nominations : Nominations
         The nominated pods; changed by `nominate` and `withdraw`.
     dirty_nodes : DirtyNodes
@@ -121,7 +121,7 @@ class State:
             state._pods_on[n][i] = None
             if state.volumes is not None:
                 state.volumes.place(i, n)
-        return state  # running pods have the devices that the input says, whatever they ask for
+        return state  # running pods keep the devices in the input, regardless of their requests
 
     def place(self, i: int, n: int, allocations: Mapping[str, Allocation] = NO_ALLOCATIONS) -> None:
         """Put pod i, which is on no node, on node n.
@@ -208,7 +208,7 @@ class State:
         return n
 
     def bindings(self) -> Hashable:
-        """Return what placing pods has bound, beside where they are: equal means the same to pods to come."""
+        """Return the bindings made by placing pods; equal values have the same effect on later pods."""
         return (
             () if self.volumes is None else self.volumes.bindings(),
             () if self.claims is None else self.claims.bindings(),
@@ -234,7 +234,7 @@ class State:
 
     @property
     def nominated(self) -> Mapping[int, int]:
-        """Pod to node, for pods that expect room there."""
+        """The nominated node of each pod that has one."""
         return self.nominations.node_of
 
     def nominate(self, i: int, n: int) -> None:
@@ -264,7 +264,7 @@ class State:
         matcher : Matcher
             Of this cluster's `units`.
         alive : bool
-            Whether terminating pods are left out (topology spread) or counted (everything else).
+            Whether terminating pods are excluded (topology spread) or counted (everything else).
 
         Returns
         -------
@@ -307,7 +307,7 @@ class State:
         other.volumes = None if self.volumes is None else self.volumes.copy()
         other.claims = None if self.claims is None else self.claims.copy()
         other.dirty_nodes = DirtyNodes()
-        # a version of its own: what plugins learnt about this state may hold its live counters
+        # a new version, because plugin caches for this state may refer to its live counters
         other.version = next(_versions)
         other.nominations_version = self.nominations_version
         return other

@@ -21,7 +21,8 @@ class Bins:
     size : int
         How many domains there are.
     of : array of int
-        The domain of each node; `size` for the nodes that are left out.  Not numpy's: it is read one by one.
+        The domain of each node; `size` for excluded nodes. Not a numpy array, because it is read element by
+        element.
     """
 
     __slots__ = ("of", "size")
@@ -43,7 +44,7 @@ class Domains:
     numbers : dict
         Value to domain number.
     ids : int32[N]
-        The domain of each node, -1 where it lacks the label.
+        The domain of each node, -1 if it lacks the label.
     size : int
         How many domains there are.
     present : bool[N]
@@ -84,7 +85,7 @@ class Domains:
         return found
 
     def to_nodes(self, per_domain: NDArray[Any], missing: Any = 0) -> NDArray[Any]:
-        """Give each node its domain's number, or `missing` where it lacks the label."""
+        """Give each node its domain's number, or `missing` if it lacks the label."""
         padded = np.append(per_domain, np.array([missing], dtype=per_domain.dtype))
         return padded[self._bins]
 

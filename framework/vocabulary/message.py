@@ -24,9 +24,9 @@ def fit_error(
     statuses : iterable of Status
         One for each rejected node, or a `Counter` of them. Entries are sorted as plain strings.
     pre_filter : Status, optional
-        PreFilter's refusal; its message stands in place of the counts.
+        PreFilter's rejection; its message replaces the counts.
     post_filter : str
-        What PostFilter added.
+        The message that PostFilter added.
     """
     text = f"0/{n_nodes} nodes are available:"
     if pre_filter is not None:

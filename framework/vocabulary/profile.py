@@ -80,8 +80,8 @@ class Profile:
     def lost(self, late: str, early: str) -> frozenset[str]:
         """Return the plugins that fail at one point because they are not called at an earlier one.
 
-        They look for what they would have written down there, and every attempt that comes so far ends in an
-        error.
+        They read state that the missing step would have written, so every attempt that reaches them ends in
+        an error.
         """
         return frozenset(
             name
@@ -115,7 +115,7 @@ class Profile:
 
     @property
     def binds_volumes(self) -> bool:
-        """Whether a pod that is placed takes volumes for its claims: Reserve assumes what Filter found."""
+        """Whether placing a pod binds volumes to its claims: Reserve assumes those that Filter found."""
         return self.calls(names.VOLUME_BINDING, PRE_FILTER, FILTER, RESERVE)
 
     @property
@@ -125,7 +125,7 @@ class Profile:
 
     @property
     def follows_claims(self) -> bool:
-        """Whether a pod can only be bound where others have had its claims allocated, on whatever node."""
+        """Whether a pod can only be bound once its claims were allocated for other pods, on any node."""
         devices = names.DYNAMIC_RESOURCES
         bound = self.calls(devices, RESERVE) or self.calls(devices, PRE_BIND)
         return bound and self.calls(devices, PRE_FILTER) and not self.calls(devices, FILTER)
@@ -137,7 +137,7 @@ class Profile:
 
     @property
     def frees_claims(self) -> bool:
-        """Whether a claim that keeps a pod away may lose its devices: PostFilter frees what Filter blamed."""
+        """Whether a claim that blocks a pod may be deallocated: PostFilter frees the claims Filter blamed."""
         return self.looks_at_devices and self.calls(names.DYNAMIC_RESOURCES, POST_FILTER)
 
     @property
@@ -146,7 +146,7 @@ class Profile:
         return tuple(dict.fromkeys((*self.points[FILTER], *self.points[PRE_FILTER])))
 
     def args(self, plugin: str) -> PluginArgs:
-        """Return a plugin's arguments, upstream's defaults where none are configured."""
+        """Return a plugin's arguments, upstream's defaults if none are configured."""
         return self.configured.args(plugin)
 
 
@@ -257,9 +257,9 @@ def _workload_cycle(profile: KubeSchedulerProfile, release: Release) -> Workload
 def profiles_of(
     configuration: KubeSchedulerConfiguration | None, release: Release, gates: FeatureGates, *, file: str = ""
 ) -> dict[str, Profile]:
-    """Return all profiles of a configuration by schedulerName; one default profile where there is none.
+    """Return all profiles of a configuration by schedulerName; one default profile if there is none.
 
-    `file` is where the configuration was read, for what is wrong with it.
+    `file` names the source of the configuration in error messages.
     """
     configured = (configuration or KubeSchedulerConfiguration()).profiles
     try:

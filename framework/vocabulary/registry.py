@@ -43,7 +43,7 @@ class PluginEntry(NamedTuple):
 
 
 class Named(Protocol):
-    """Whatever is registered under its own name."""
+    """An object that is registered under its own name."""
 
     @property
     def name(self) -> str:
@@ -59,7 +59,7 @@ def by_name(table: str, items: Iterable[N]) -> dict[str, N]:
     Raises
     ------
     RegistryError
-        Where a name is there twice.
+        If a name occurs twice.
     """
     found: dict[str, N] = {}
     for item in items:

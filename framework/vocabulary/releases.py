@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class BalancedAllocation(Enum):
-    """What NodeResourcesBalancedAllocation scores."""
+    """The quantity that NodeResourcesBalancedAllocation scores."""
 
     SHARES = "how even the node's shares are with the pod there"
     CHANGE = "how much evener the pod makes them, 50 to 100"
@@ -48,13 +48,13 @@ class Release:
     ----------
     version : KubeVersion
     untolerated_taint : str
-        TaintToleration's reason; `{key}` and `{value}` stand for the taint.
+        TaintToleration's reason; `{key}` and `{value}` are replaced by the taint's.
     balanced_allocation : BalancedAllocation
     image_volumes : ImageVolumes
     whole_pools : bool
-        Whether a pool of devices is judged by the slices of all nodes; slices that are missing, and faults,
-        then keep its devices back.  Else it is judged as each node sees it, gives what is there, and ends
-        the attempt that comes to a fault.
+        Whether a device pool is validated using the slices of all nodes; missing slices and faults then make
+        its devices unavailable. Otherwise each node uses the slices it sees, and an attempt that reaches a
+        fault ends.
     repeated_shares : bool
         Whether one request may be given several shares of the same device.
     lost_counters : bool
@@ -66,7 +66,7 @@ class Release:
     workload_cycle : WorkloadCycle
         How groups are scheduled where a profile does not say.
     current_cycle : WorkloadCycle
-        What a profile means by `Current`.
+        The variant that `Current` selects in a profile.
     gang_jobs : bool
         Whether an indexed Job that runs all its completions at once is a gang without saying so; later it
         has to.

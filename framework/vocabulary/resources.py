@@ -20,7 +20,7 @@ Rows = Ints | slice
 
 
 def rows_of(numbers: Sequence[int]) -> Rows:
-    """Return rows by number: a slice where they follow each other, for then `block` copies nothing."""
+    """Return a row index: a slice if the rows are consecutive, so that `block` copies nothing."""
     if numbers and list(numbers) == list(range(numbers[0], numbers[0] + len(numbers))):
         return slice(numbers[0], numbers[0] + len(numbers))
     return np.array(numbers, dtype=np.int64)

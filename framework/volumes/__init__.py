@@ -1,1 +1,1 @@
-"""What the volume plugins share: claims, volumes to bind, attachments, disks, and what a round binds."""
+"""Shared state of the volume plugins: claims, volumes to bind, attachments, disks and new bindings."""

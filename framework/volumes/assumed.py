@@ -19,7 +19,7 @@ class Shelf:
     Attributes
     ----------
     groups : dict
-        Group to its free volumes, the one to take first first; groups without any are left out.
+        The free volumes of each group, in order of preference; empty groups are omitted.
     reach : int32[N]
         How many groups with a free volume each node reaches.
     """
@@ -59,7 +59,7 @@ class Shelf:
 
 
 class Assumed:
-    """What a round has bound; it stays when pods leave.
+    """The bindings made in a round; they persist when pods leave.
 
     Attributes
     ----------
@@ -81,7 +81,7 @@ class Assumed:
         self.node_of: dict[str, int] = {}
 
     def shelf(self, wish: Wish) -> Shelf:
-        """Return the free volumes that suit a wish; live, not to be written to."""
+        """Return the free volumes that match a `Wish`; a live, read-only view."""
         found = self._shelves.get(wish)
         if found is None:
             found = self._shelves[wish] = Shelf(offers_of(self._cluster), wish, self.taken)

@@ -1,7 +1,7 @@
 """How many volumes of a CSI driver a node may attach, and which volumes a pod brings.
 
-A volume is the same wherever the driver and its handle are; a claim that is not bound counts for its class's
-provisioner under its own name. Volumes of in-tree plugins count for the driver that took over, where it has.
+A volume is identified by its driver and handle. An unbound claim counts for its class's provisioner, under
+its own name. Volumes of migrated in-tree plugins count for the CSI driver that replaced them.
 
 A driver whose CSIDriver says `preventPodSchedulingIfMissing` must be on the node (KEP-5030).
 
@@ -146,7 +146,7 @@ class Attachments:
         return volume.handle in self.held.get(volume.driver, {}).get(n, ())
 
     def is_known(self, volume: Attached) -> bool:
-        """Whether a VolumeAttachment names a volume, on whatever node."""
+        """Whether a VolumeAttachment on any node names a volume."""
         return volume.identity in self._known
 
     def counts_on(self, plugin: str, n: int) -> bool:
@@ -168,7 +168,7 @@ class Attachments:
         return self._holders[volume.identity] <= 1 and volume.identity not in self._known
 
     def brought(self, i: int) -> Brought:
-        """Return what pod i brings."""
+        """Return the volumes that pod i attaches."""
         volumes = self.of(i)
         own = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_own(volume))
         return Brought(
@@ -184,11 +184,11 @@ class Attachments:
         return sorted(found)
 
     def node(self, n: int) -> CSINode | None:
-        """Return what drivers say about node n."""
+        """Return the drivers' limits and attachments on node n."""
         return self._nodes[n]
 
     def of_claim(self, claim: PersistentVolumeClaim) -> Attached | None:
-        """Return the volume of a claim; None where it has none that a driver with a limit attaches."""
+        """Return the volume of a claim; None if it has none that a driver with a limit attaches."""
         attached = self._of_claim(claim)
         return attached if attached.handle and attached.driver in self.limits else None
 
@@ -220,5 +220,5 @@ def _has(node: CSINode, driver: str) -> bool:
 
 
 def attachments_of(cluster: "Cluster") -> Attachments:
-    """Return the limits of a cluster's nodes and what its pods bring."""
+    """Return the volume limits of a cluster's nodes and the volumes of its pods."""
     return cluster.memo("attachments", lambda: Attachments(cluster))

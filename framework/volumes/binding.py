@@ -45,7 +45,7 @@ class Need:
     Attributes
     ----------
     refused : uint8[N]
-        What bound claims say about each node: 0, `OUT_OF_REACH` or `GONE`.
+        The bound claims' verdict on each node: 0, `OUT_OF_REACH` or `GONE`.
     pinned : tuple of Unbound
         Claims whose volume is being made for `node`.
     node : int
@@ -72,13 +72,13 @@ class Binder:
         self._offers = offers_of(cluster)
 
     def need(self, claims: PodClaims, assumed: Assumed) -> Need:
-        """Evaluate a pod's claims after what a round has bound so far."""
+        """Evaluate a pod's claims, given the round's bindings so far."""
         taken: list[int] = []
         pinned: list[Unbound] = []
         looking: list[Unbound] = []
         nodes: set[int] = set()
         for claim in claims.unbound:
-            # What became of a claim that only one pod uses is of no concern to the pods of its class.
+            # The binding of a claim that only one pod uses does not affect the other pods of its class.
             volume = assumed.volume_of.get(claim.key) if claim.shared else None
             node = assumed.node_of.get(claim.key, claim.selected) if claim.shared else claim.selected
             if volume is not None:
@@ -97,7 +97,7 @@ class Binder:
         return need
 
     def judge(self, need: Need) -> NDArray[np.uint8]:
-        """Judge every node: the sum of what is wrong with it; uint8[N], 0 where nothing is."""
+        """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
         n_nodes = self._cluster.n_nodes
         unbound: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         for wish in (*(claim.wish for claim in need.pinned), *(claim.wish for claim, _ in need.open)):
@@ -121,7 +121,7 @@ class Binder:
         return int(need.refused[n]) | self._unbound(need, n)[0]
 
     def bindings(self, need: Need, n: int) -> Bindings:
-        """Return what placing the pod on node n does; nothing where it cannot be there."""
+        """Return the bindings made by placing the pod on node n; none if the node is infeasible."""
         verdict, bindings = self._unbound(need, n)
         return Bindings() if verdict else bindings
 

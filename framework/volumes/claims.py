@@ -1,4 +1,4 @@
-"""What each pod's claims are to VolumeBinding: bound, to be bound with the pod, or a reason to refuse it.
+"""Each pod's claims as VolumeBinding sees them: bound, to be bound with the pod, or a rejection.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding: podHasPVCs and GetPodVolumeClaims.
 """
@@ -60,7 +60,7 @@ class PodClaims:
     Attributes
     ----------
     refusal : str
-        Why the pod can be nowhere, empty where nothing is in the way.
+        Why no node can take the pod; empty if there is no such reason.
     bound : tuple of int
         The volumes of bound claims, by number in `Storage.volumes`, or `MISSING`.
     unbound : tuple of Unbound
@@ -86,7 +86,7 @@ class Claims:
         self._reach: dict[int, Bools] = {}
 
     def of(self, i: int) -> PodClaims | None:
-        """Return the claims of pod i, None where it uses none."""
+        """Return the claims of pod i, None if it uses none."""
         if i not in self._of_pod:
             uses = uses_of(self._cluster).of(i).claims
             self._of_pod[i] = self._read(self._cluster.pods[i], uses) if uses else None

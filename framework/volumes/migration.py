@@ -38,11 +38,11 @@ class Migrated(NamedTuple):
     Attributes
     ----------
     zone_key : str
-        The driver's own zone label, empty where it has none.
+        The driver's own zone label, empty if it has none.
     announced : bool
         Whether volumes only count where the node announces the migration; else on every node with a CSINode.
     counted : bool
-        Whether volumes count, and are translated, at all.
+        Whether its volumes are counted and translated.
     """
 
     driver: str
@@ -63,7 +63,7 @@ PLUGINS: Final[dict[str, Migrated]] = {
 
 
 def plugin_of(source: InTreeSources) -> str:
-    """Return the name of the in-tree plugin behind a volume, empty where no driver took over."""
+    """Return the name of the in-tree plugin behind a volume, empty if no driver took over."""
     found = (
         (source.aws_elastic_block_store, "kubernetes.io/aws-ebs"),
         (source.gce_persistent_disk, "kubernetes.io/gce-pd"),
@@ -88,7 +88,7 @@ def counts_on(node: CSINode | None, plugin: str) -> bool:
 
 
 def handle_of(source: InTreeSources, labels: dict[str, str] | None) -> str:
-    """Return the driver's handle of an in-tree volume, empty where it has none.
+    """Return the driver's handle of an in-tree volume, empty if it has none.
 
     Parameters
     ----------

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ..vocabulary.arrays import Bools
 
 Groups = Mapping[int, tuple[int, ...]]
-"""Group to the volumes of it that suit a wish, the one to take first first."""
+"""The volumes of each group that match a `Wish`, in order of preference."""
 
 
 class Wish(NamedTuple):
@@ -56,7 +56,7 @@ class Wish(NamedTuple):
 
 
 def wish_of(storage: Storage, claim: PersistentVolumeClaim) -> Wish:
-    """Return what a claim asks for."""
+    """Return a claim's requirements."""
     spec = claim.spec
     return Wish(
         storage_class=storage.class_of(claim),
@@ -110,7 +110,7 @@ class Offers:
                 self._free.setdefault(class_of_volume(volume), []).append((v, group))
 
     def groups(self, wish: Wish) -> Groups:
-        """Return the volumes that suit a wish, by group, the smallest first."""
+        """Return the volumes that match a `Wish`, by group, smallest first."""
         found = self._groups.get(wish)
         if found is None:
             volumes = self._storage.volumes
@@ -132,7 +132,7 @@ class Offers:
         return self._on[n]
 
     def reserved_for(self, claim: PersistentVolumeClaim, wish: Wish) -> int | None:
-        """Return the volume that is reserved for a claim and will do; None where there is none."""
+        """Return the volume that is reserved for a claim and will do; None if there is none."""
         volumes = self._storage.volumes
         for v in self.reserved.get(claim.key, ()):
             reference = volumes[v].spec.claim_ref

@@ -39,7 +39,7 @@ def provisioning(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
     Returns
     -------
     uint8[N], shared
-        0 where it can, else `NOWHERE` or `NO_SPACE`.
+        0 if it can, else `NOWHERE` or `NO_SPACE`.
     """
     return cluster.memo(("provisioning", wish), lambda: _judge(cluster, wish))
 
@@ -55,7 +55,7 @@ def _judge(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
 
 
 def _allowed(cluster: "Cluster", found: StorageClass) -> Bools:
-    """Return which nodes the class's allowed topologies take: any term holds; no term at all takes all."""
+    """Return the nodes that match any term of the class's allowed topologies; all if it has none."""
     if not found.allowed_topologies:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     terms = tuple(

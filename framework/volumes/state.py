@@ -1,4 +1,4 @@
-"""What pods on nodes hold of volumes, and what a round binds: the part of `State` for volumes.
+"""The volume part of `State`: the volumes that placed pods use, and the round's bindings.
 
 Only pods with claims, disks or in-tree volumes are followed; a cluster without any has no such part.
 """
@@ -49,7 +49,7 @@ class VolumeState:
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "VolumeState | None":
-        """Return the part for a cluster before any pod is placed; None where no pod has such a volume."""
+        """Return the state before any pod is placed; None if no pod has a relevant volume."""
         return cls(cluster) if uses_of(cluster).pods else None
 
     def place(self, i: int, n: int) -> None:
@@ -80,7 +80,7 @@ class VolumeState:
             self._detach(volume, n)
 
     def take_back(self, i: int, n: int) -> None:
-        """Undo the placing of pod i on node n, with what it bound."""
+        """Undo the placement of pod i on node n, including its bindings."""
         did = self._did.get(i)
         self.remove(i, n)
         if did is not None:
@@ -90,7 +90,7 @@ class VolumeState:
                 del self.assumed.node_of[key]
 
     def bindings(self) -> Hashable:
-        """Return what the round has bound so far, as far as it matters to pods to come."""
+        """Return the round's bindings so far that can affect later pods."""
         assumed = self.assumed
         return (
             frozenset(assumed.taken),

@@ -1,4 +1,4 @@
-"""The storage objects of a cluster by name: claims, volumes, classes, and what CSI drivers say about nodes.
+"""The storage objects of a cluster by name: claims, volumes, classes, and CSI node information.
 
 Sources: component-helpers storage/volume/pv_helpers.go and helpers.go; kube-scheduler 1.34.1
 plugins/volumebinding/binder.go.
@@ -43,7 +43,7 @@ class Storage:
     drivers : dict
         CSI driver's name to whether it publishes its storage capacity.
     capacities : dict
-        Storage class's name to what its driver says about free storage.
+        The free storage that each storage class's driver reports, by class name.
     """
 
     def __init__(self, cluster: "Cluster") -> None:
@@ -67,7 +67,7 @@ class Storage:
     def class_of(self, claim: PersistentVolumeClaim) -> str:
         """Return the name of a claim's storage class, empty for none.
 
-        A claim that names no class at all gets the default one, as the API server gives it.
+        A claim without a class gets the default class, as in the API server.
         """
         old = claim.metadata.annotations.get(BETA_CLASS)
         if old is not None:
@@ -146,7 +146,7 @@ def _labels_only(cluster: "Cluster", term: "CompiledTerm") -> Bools:
 
 
 def _default_class(classes: tuple[StorageClass, ...]) -> str:
-    """Return the newest default class, the smallest name among equals; empty where there is none."""
+    """Return the newest default class, the smallest name among equals; empty if there is none."""
     defaults = [item for item in classes if item.metadata.annotations.get(IS_DEFAULT_CLASS) == "true"]
     if not defaults:
         return ""

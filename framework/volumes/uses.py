@@ -38,7 +38,7 @@ class InlineVolume(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class PodVolumes:
-    """What of a pod's volumes scheduling looks at, each in the pod's order; a claim may be used twice."""
+    """The volumes of a pod that affect scheduling, in the pod's order; a claim may be used twice."""
 
     claims: tuple[ClaimUse, ...] = ()
     disks: tuple[Disk, ...] = ()
@@ -93,12 +93,12 @@ def with_volumes(cluster: "Cluster") -> Bools:
 
 
 def uses_of(cluster: "Cluster") -> Uses:
-    """Return which pod of a cluster uses what."""
+    """Return the volumes that each pod of a cluster uses."""
     return cluster.memo("volume uses", lambda: Uses(cluster.pods))
 
 
 def volumes_of_pod(pod: Pod) -> PodVolumes:
-    """Read what scheduling looks at of a pod's volumes."""
+    """Return the volumes of a pod that affect scheduling."""
     claims: list[ClaimUse] = []
     inline: list[InlineVolume] = []
     for volume in pod.spec.volumes:

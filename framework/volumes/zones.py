@@ -16,7 +16,7 @@ Zones = tuple[str, frozenset[str]]
 
 
 def zones_of(volume: PersistentVolume) -> tuple[Zones, ...]:
-    """Return the zone and region labels of a volume with the places that each names; nonsense is left out."""
+    """Return a volume's zone and region labels with the values of each; malformed labels are skipped."""
     found: list[Zones] = []
     for key in LABELS:
         places = [place.strip() for place in volume.metadata.labels.get(key, "").split(SEVERAL)]

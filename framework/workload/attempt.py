@@ -29,7 +29,7 @@ class Attempt:
     cycles : tuple of Cycle
         The members that were tried, in order.
     refusal : str
-        Why the placement is not feasible; empty where it is.
+        Why the placement is not feasible; empty if it is.
     error : bool
         Whether a member's cycle ended in an error, which ends the group's cycle.
     """
@@ -112,7 +112,7 @@ def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle,
 
 
 def assume(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement) -> str:
-    """Let the state plugins assume a placement; return why it cannot be, empty where it can."""
+    """Let the state plugins assume a placement; return why it cannot be, empty if it can."""
     for k, plugin in enumerate(variant.states):
         status = plugin.assume_placement(state, info, placement)
         if not status.ok:

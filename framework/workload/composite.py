@@ -36,13 +36,13 @@ class Trial:
     ----------
     info : PodGroupInfo
     placement : Placement or None
-        The one chosen; the first one where none is feasible, None where there is none.
+        The one chosen; the first one if none is feasible, None if there is none.
     cycles : tuple of Cycle
         Of a PodGroup: the members that were tried in that placement, in order.
     children : tuple of Trial
         Of a CompositePodGroup: the children that were tried in that placement, in order.
     refusal : str
-        Why the node is not feasible; empty where it is.
+        Why the node is not feasible; empty if it is.
     error : bool
         Whether a member's cycle ended in an error, which ends the cycle of the tree.
     hopeless : bool
@@ -150,7 +150,7 @@ class TreeWalk:
     def _in_placement(
         self, state: "State", item: Composite, info: PodGroupInfo, placement: Placement
     ) -> Trial:
-        """Try the children of a node one after another, each beside what those before it were given."""
+        """Try the children of a node in order, each on top of the earlier children's placements."""
         beside = state.copy()
         children: list[Trial] = []
         scheduled = hopeless = 0

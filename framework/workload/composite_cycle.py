@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TreeCycle(PlacedCycle):
-    """What happened to a tree.
+    """The outcome of a tree's cycle.
 
     Attributes
     ----------
     trial : Trial or None
-        That of its root, None where nothing was tried.
+        The root's trial; None if nothing was tried.
     """
 
     trial: Trial | None = None
@@ -47,7 +47,7 @@ class TreeCycle(PlacedCycle):
         return any(node.info.group.topology_keys for node in _nodes(self.trial))
 
     def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
-        """Tell what the cycle means for each pod, in the order in which they were tried."""
+        """Yield the outcome for each pod, in the order in which they were tried."""
         root = self.info.group
         assert isinstance(root, Composite)
         keys = {i: leaf.key for leaf in root.leaves() for i in leaf.pending}
@@ -119,14 +119,14 @@ def _is_apart(cluster: "Cluster", state: "State", root: Composite, j: int, assig
 
 
 class _Teller:
-    """Goes through a trial once more and tells each member its part."""
+    """Walks through a trial again and reports each member's outcome."""
 
     def __init__(self, cycle: TreeCycle, ledger: "Ledger") -> None:
         self._cycle = cycle
         self._ledger = ledger
 
     def tell(self, state: "State", node: Trial, above: str) -> Iterator[Member]:
-        """Tell the members below a node; `state` gets what the node took, `above` is its parents' refusal."""
+        """Report the members below a node and place them in `state`; `above` is its parents' refusal."""
         refusal = node.refusal or above
         if isinstance(node.info.group, Composite):
             yield from self._children(state.copy(), node, refusal)
@@ -161,7 +161,7 @@ class _Teller:
 
 
 def _told(tree: TreeCycle, own: Cycle, message: str, refusal: str, group: str, placement: str = "") -> Member:
-    """Turn a member's own cycle into what the tree's outcome makes of it."""
+    """Adjust a member's own cycle to the tree's outcome."""
     if tree.error:
         text = own.error or tree.refusal
         failed = replace(own, outcome="unschedulable", node=-1, error=text)

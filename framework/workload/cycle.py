@@ -40,12 +40,12 @@ def schedule_group(
     ledger : Ledger
         The budgets at this moment.
     gone : collection of int
-        Pods that were evicted in this round: nobody evicted returns.
+        Pods that were evicted in this round; they are not scheduled again.
 
     Returns
     -------
     GroupCycle or None
-        None where no member is left to be placed, or where too many left for the rest to be in the queue.
+        None if no member is left to be placed, or if too many left for the rest to be in the queue.
     """
     if isinstance(group, Composite):
         return schedule_tree(cluster, state, group, ledger, gone)

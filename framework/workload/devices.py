@@ -53,7 +53,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
     Returns
     -------
     int64[N] or None
-        None where a device may serve more than one claim.
+        None if a device may serve more than one claim.
     """
     index = device_index(cluster)
     claims = state.claims
@@ -69,7 +69,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
 
 
 def _homes(cluster: "Cluster", index: DeviceIndex) -> dict[int, int]:
-    """Return the node of each device, -1 where several nodes may reach it."""
+    """Return the node of each device, -1 if several nodes may reach it."""
     homes: dict[int, int] = {}
     for device in index.inventory.devices:
         name = device.slice.spec.node_name

@@ -34,7 +34,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
     def generate_placements(
         self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
-        """Divide the parents by devices; they stay whole where there is nothing to allocate."""
+        """Divide the parents by devices; they stay whole if there is nothing to allocate."""
         index = device_index(self.cluster)
         if index is None or state.claims is None or not all(map(index.needs_devices, info.pods)):
             return parents

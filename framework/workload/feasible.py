@@ -5,14 +5,14 @@ Source: kube-scheduler plugins/gangscheduling (PlacementFeasible).
 
 
 def infeasible(needed: int, scheduled: int, remaining: int) -> str:
-    """Return why a placement is not, or not yet, feasible; empty where it is.
+    """Return why a placement is not, or not yet, feasible; empty if it is.
 
     Parameters
     ----------
     needed : int
-        How many must stand.
+        The number required.
     scheduled : int
-        How many stand by now.
+        The number placed so far.
     remaining : int
         How many are still to be tried.
     """

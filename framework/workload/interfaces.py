@@ -33,7 +33,7 @@ class PlacementGenerator(PlacementPlugin):
     def generate_placements(
         self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
-        """Divide the parents, in order; a `Status` where the group can be nowhere at all."""
+        """Divide the parents, in order; a `Status` if the group has no placement."""
 
 
 class PlacementState(PlacementPlugin):
@@ -41,11 +41,11 @@ class PlacementState(PlacementPlugin):
 
     @abstractmethod
     def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
-        """Change the state; what does not succeed changes nothing and rules the placement out."""
+        """Change the state; a failure changes nothing and rules out the placement."""
 
     @abstractmethod
     def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
-        """Take back what `assume_placement` changed."""
+        """Undo the changes of `assume_placement`."""
 
 
 class PlacementScorer(PlacementPlugin):

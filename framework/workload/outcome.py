@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 
 class Member(NamedTuple):
-    """What a group's cycle means for one pod.
+    """The outcome of a group's cycle for one pod.
 
     Attributes
     ----------
     cycle : Cycle
         Its own cycle, with the outcome that the group's cycle gives it.
     message : str
-        The text of its condition; empty where it is bound.
+        Its condition message; empty if it is bound.
     group : str
         Key of its PodGroup.
     placement : str
@@ -70,21 +70,21 @@ class GroupCycle(ABC):
     @property
     @abstractmethod
     def placement(self) -> str | None:
-        """The name of the placement in which members' cycles are told, None for none."""
+        """The name of the placement in which the members' cycles are reported, or None."""
 
     @abstractmethod
     def departures(self) -> Iterator[tuple[int, int]]:
-        """Return who has to leave, the most important first, each with the member for which it leaves."""
+        """Return the victims, most important first, each with the member that preempts it."""
 
     @abstractmethod
     def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
-        """Tell what the cycle means for each pod, in the order in which they were tried.
+        """Yield the outcome for each pod, in the order in which they were tried.
 
         Each is given while its reasons can be read; `state` is that of the cycle, and is not changed.
         """
 
     def told(self, own: Cycle, message: str, *, of_group: bool = False) -> Member:
-        """Return what the cycle means for a member of the group itself."""
+        """Return the outcome for a member of the group itself."""
         return Member(own, message, self.info.group.key, self.placement or "", of_group)
 
     @abstractmethod
@@ -93,8 +93,8 @@ class GroupCycle(ABC):
 
     @abstractmethod
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
-        """Write the group's entry of a trace, None where there was no cycle of the group."""
+        """Write the group's entry of a trace, None if there was no cycle of the group."""
 
     def happen(self, state: "State", ledger: "Ledger") -> Mapping[int, Sequence[int]]:
-        """Let the outcome happen; return who lost a nomination, by the member to which it was lost."""
+        """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""
         return {own.pod: apply(state, own, ledger) for own in self.outcomes()}

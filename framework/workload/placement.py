@@ -29,7 +29,8 @@ class Placement:
     name : str
         The domain; several are joined by `/`, and the whole cluster has none.
     nodes : bool[N]
-        The nodes of the placement: the proposal's node selector and kube-scheduler's node list alike.
+        The nodes of the placement, which represent both the proposal's node selector and kube-scheduler's
+        node list.
     allocations : mapping
         Claim to the devices that go with the placement (the proposal's draAllocations).
     """
@@ -64,7 +65,7 @@ class PodGroupInfo:
 
 
 def info_of(cluster: "Cluster", state: "State", group: Group, gone: Collection[int] = ()) -> PodGroupInfo:
-    """Return a group as it stands in a state: queued members on no node, but for `gone`, are to be placed."""
+    """Return a group's current state: unplaced queued members, except `gone`, are to be placed."""
     pods = tuple(i for i in group.pending if state.node_of[i] < 0 and i not in gone)
     sets: dict[int, list[int]] = {}
     for i in pods:

@@ -38,7 +38,7 @@ class PlacedCycle(GroupCycle):
     Attributes
     ----------
     attempt : Attempt or None
-        In the chosen placement; where no placement is feasible, in the first one.  None where there was none.
+        In the chosen placement; if no placement is feasible, in the first one.  None if there was none.
     preemption : GroupPreemption or None
         The preemption for the group, if any.
     """
@@ -57,7 +57,7 @@ class PlacedCycle(GroupCycle):
             yield from ((j, i) for j in victims)
 
     def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
-        """Tell what the cycle means for each pod, in the order in which they were tried."""
+        """Yield the outcome for each pod, in the order in which they were tried."""
         tried = 0
         if self.attempt is not None:
             trial = state.copy()
@@ -73,7 +73,7 @@ class PlacedCycle(GroupCycle):
             yield self._of_group(Cycle(i), "")
 
     def outcomes(self) -> Sequence[Cycle]:
-        """Return the members' cycles; those that room is made for are nominated."""
+        """Return the members' cycles; members placed by preemption are nominated."""
         made = self.preemption
         if self.placed and self.attempt is not None:
             tried = {own.pod for own in self.attempt.cycles}
@@ -123,7 +123,7 @@ class PlacedCycle(GroupCycle):
         return "scheduled" if self.placed else "unschedulable"
 
     def _of_group(self, own: Cycle, message: str) -> Member:
-        """Turn a member's own cycle into what the group's outcome makes of it."""
+        """Adjust a member's own cycle to the group's outcome."""
         if self.error:
             text = own.error or self.refusal
             failed = replace(own, outcome="unschedulable", node=-1, error=text)
@@ -173,7 +173,7 @@ def place_group(
 def generate(
     variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, within: Placement
 ) -> Sequence[Placement] | Status:
-    """Return the placements of a group in a part of the cluster; a `Status` where it can be nowhere."""
+    """Return the placements of a group in a part of the cluster; a `Status` if there is none."""
     found: Sequence[Placement] = (Placement("", within.nodes),)
     for generator in variant.generators:
         parts = generator.generate_placements(state, info, found)
@@ -194,7 +194,7 @@ def feasible_attempts(
 ) -> list[Attempt]:
     """Return the attempts that hold and can win, by the placements' names; one alone after an error.
 
-    A placement that cannot beat the best so far is left out.
+    A placement that cannot beat the best so far is skipped.
     """
     enough = variant.enough(placements)
     room = Room(variant.cluster, state, info)
@@ -229,7 +229,7 @@ def _refused(
     n_placements: int,
     ledger: "Ledger",
 ) -> PlacedCycle:
-    """Write why no placement is feasible, and look for room."""
+    """Describe why no placement is feasible, and try preemption."""
     refusal = first.refusal
     if variant.counts_placements(info):
         refusal = f"0/{n_placements} placements are available, first placement status: {refusal}"

@@ -33,7 +33,7 @@ class PlacementPodCountScorer(PlacementScorer):
         return float(pods_fitting(self.cluster, state, info, placement, assignment))
 
     def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
-        """Count what fits before anybody is placed."""
+        """Count the pods that fit before any member is placed."""
         return float(most_fitting(self.cluster, state, info, placement))
 
 
@@ -66,10 +66,10 @@ def pods_fitting(
 
 
 def most_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
-    """Return what `pods_fitting` cannot exceed.
+    """Return an upper bound of `pods_fitting`.
 
-    A pod that asks for no less than the counted ones, and goes nowhere else, takes at least one place from
-    the room that there is; any other pod may come on top.
+    A pod that requests at least as much as the counted ones, and can use no other nodes, takes at least one
+    of the free places. Any other pod may be additional.
     """
     like = max(info.pod_sets, key=len)[0]
     where = framework_for(cluster, like).static_mask(like)

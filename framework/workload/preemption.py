@@ -46,7 +46,7 @@ class GroupPreemption:
     Attributes
     ----------
     assignment : mapping
-        Member to the node where it is nominated.
+        The nominated node of each member.
     victims : tuple of int
         The most important first.
     violations : frozenset of int
@@ -63,7 +63,7 @@ class GroupPreemption:
 
 
 def has_plugin(variant: WorkloadCycleVariant, info: PodGroupInfo) -> bool:
-    """Whether the profile of a group's pods preempts at all."""
+    """Whether preemption is enabled in the profile of a group's pods."""
     return variant.cluster.profile(info.pods[0]).preempts_for_groups
 
 
@@ -79,7 +79,7 @@ def make_room(
     place: Callable[["State"], Assignment],
     apart: Callable[[int, Assignment], bool] = _never_apart,
 ) -> GroupPreemption | str:
-    """Look for victims; the reason in upstream's words where there is no way.
+    """Search for victims; return upstream's message if preemption cannot help.
 
     Parameters
     ----------
@@ -154,7 +154,7 @@ class _Reprieve:
         )
 
     def stay(self, pods: Sequence[int]) -> bool:
-        """Put pods back that stay or leave together, if that leaves room for all members."""
+        """Reprieve pods that stay or leave together, if all members still fit."""
         nodes = {int(self._state.node_of[j]) for j in pods}
         near = self._local and all(self._cluster.pods[j].terms == PodTerms() for j in pods)
         concerned = [i for i, n in self._members.items() if n in nodes or not near]

@@ -65,7 +65,7 @@ class Room:
 
     @cached_property
     def _wanted(self) -> list[tuple[int, ...]]:
-        """What each member's profile wants free for it, by resource; nothing where it ignores room."""
+        """The free capacity that each member needs, by resource; none if its profile ignores resources."""
         nothing = (0,) * len(self._cluster.resources)
         return [wanted_room(self._cluster, i) or nothing for i in self._info.pods]
 

@@ -46,7 +46,7 @@ class Proposal(WorkloadCycleVariant):
         return candidates[ranks.index(max(ranks))]
 
     def most(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
-        """Rank a placement as if it took every member where that scores best."""
+        """Rank a placement as if every member were on its best-scoring node."""
         held = 0
         if info.group.desired_count is not None:
             held = self._held(info, most_fitting(self.cluster, state, info, placement))
@@ -65,5 +65,5 @@ class Proposal(WorkloadCycleVariant):
         return len(assignment), held, total
 
     def _held(self, info: PodGroupInfo, fitting: int) -> int:
-        """Return how many of the expected members a placement holds or has room for."""
+        """Return how many of the expected members a placement holds or has capacity for."""
         return min(info.group.desired_count or 0, len(info.scheduled) + fitting)

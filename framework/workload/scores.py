@@ -30,7 +30,7 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
     def score_placement(
         self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> int:
-        """Score 0 to 100; a scalar resource that no placed member asks for is left out."""
+        """Score 0 to 100, ignoring scalar resources that no placed member requests."""
         cluster, nodes = self.cluster, placement.nodes
         points = weights = 0
         for item in self._resources:

@@ -42,11 +42,11 @@ class TopologyPlacement(PlacementGenerator):
         return found
 
     def nowhere(self, info: PodGroupInfo) -> str:
-        """Say that there is no placement at all."""
+        """Report that there is no placement."""
         return f"no placement: no node has the labels {', '.join(info.group.topology_keys)}"
 
     def _pinned(self, state: "State", info: PodGroupInfo, key: str) -> str | Status | None:
-        """Return the domain where members stand, None where none does, an error where it is not one."""
+        """Return the domain that members occupy: None if none is placed, an error if it is not unique."""
         domains = self.cluster.domains(key)
         taken = pinned_domains(self.cluster, state, info.group, key)
         if not taken:

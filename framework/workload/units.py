@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def opening(cluster: "Cluster") -> State:
-    """Return the state in which a pass begins: nominations of the input are held by who is in the queue."""
+    """Return the state at the start of a pass, in which queued pods keep their input nominations."""
     state = State.initial(cluster, nominations=True)
     for group in groups(cluster):
         if not (group.enqueued or group.cycle.gated_nominate):
@@ -24,7 +24,7 @@ def opening(cluster: "Cluster") -> State:
 
 
 def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
-    """Return the group as part of which pending pod i is scheduled, None where it is scheduled alone.
+    """Return the group as part of which pending pod i is scheduled, None if it is scheduled alone.
 
     In a tree that is the root's CompositePodGroup.
     """
@@ -38,7 +38,7 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
 
 
 def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Iterator[int | Group]:
-    """Return what is tried, in order, given pending pods in queue order.
+    """Return the scheduling units in order, given pending pods in queue order.
 
     Members of a group whose object or whose pods are still missing are not in the active queue.
 
@@ -47,7 +47,7 @@ def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Ite
     cluster : Cluster
     pods : iterable of int
     first : bool
-        Whether nobody was tried before: members that are being deleted are in the queue until popped.
+        Whether no pod was tried before: members that are being deleted stay in the queue until popped.
     """
     every = groups(cluster)
     if not every:

@@ -44,7 +44,7 @@ class V1_37(WorkloadCycleVariant):
         return self.cluster.gates.enabled("TopologyAwareWorkloadScheduling")
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Highest total; scores are left out where there is no choice."""
+        """Choose the highest total; a single candidate is not scored."""
         if len(candidates) == 1:
             return candidates[0]
         totals = self.totals(state, info, candidates)

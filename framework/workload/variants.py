@@ -60,7 +60,7 @@ class WorkloadCycleVariant(ABC):
 
     @abstractmethod
     def needed(self, info: PodGroupInfo) -> int:
-        """Return how many members must stand for a placement to be feasible, those that run among them."""
+        """Return how many members a feasible placement needs, including running ones."""
 
     @abstractmethod
     def enough(self, placements: Sequence[Placement]) -> int:
@@ -79,17 +79,17 @@ class WorkloadCycleVariant(ABC):
         return ()
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Whether a refusal tells how many placements there were."""
+        """Whether a rejection reports the number of placements."""
         return bool(info.group.topology_keys)
 
     def progress(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
-        """Say why a placement is not, or not yet, feasible; empty where it is.
+        """Return why a placement is not, or not yet, feasible; empty if it is.
 
         Parameters
         ----------
         info : PodGroupInfo
         scheduled : int
-            Members that stand by now.
+            The number of members placed so far.
         remaining : int
             Members that are still to be tried.
         """

@@ -1,5 +1,5 @@
 """Snapshots that may be shared: other names for everything, and the same round.
 
-Two walks over the objects: the first collects every name (`words`), the second writes the new ones. `roles`
-says what each text of an object is; a text without a role is left out.
+The objects are traversed twice: first to collect every name (`words`), then to write the new ones. `roles`
+classifies each string of an object; a string without a role is omitted.
 """

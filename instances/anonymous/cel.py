@@ -1,11 +1,11 @@
 """CEL selectors of devices with other names in them.
 
-Texts that are compared with a driver or an attribute as a whole get the words for them, domains of attributes
-those for drivers; names of attributes and capacities are a vendor's vocabulary and stay. A selector that
-looks into a text (`startsWith`, `matches`, `+`) says something of the text itself and cannot stand beside
-another one: it is opaque.
+Strings that are compared as a whole with a driver or an attribute get the corresponding pseudonyms, and
+attribute domains get those of drivers. Names of attributes and capacities are a vendor's vocabulary and stay.
+A selector that inspects part of a string (`startsWith`, `matches`, `+`) depends on the original spelling and
+cannot be rewritten: it is opaque.
 
-Source: the CEL language definition (lexis); KEP-4381 for what a selector sees.
+Source: the CEL language definition (lexis); KEP-4381 for the values available to a selector.
 """
 
 import re
@@ -105,7 +105,7 @@ class Selector:
         return _KEEP if self._at(owner) == "]" else _OPAQUE
 
     def _member(self, start: int) -> str:
-        """Return what a text is of which is asked whether it is in what stands there."""
+        """Return the role of a string on the left of `in`."""
         if self._at(start) == "[":
             return _VALUE
         if [self._at(start), self._at(start + 1)] != ["device", "."] or self._at(start + 2) not in _BY_DOMAIN:
@@ -115,7 +115,7 @@ class Selector:
         return _VALUE if self._at(start + 6) in (".", "[") else _KEEP
 
     def _element(self, place: int) -> str:
-        """Return what a text is that stands in a list or among arguments."""
+        """Return the role of a string in a list or among arguments."""
         depth = 0
         while place >= 0:
             place -= 1

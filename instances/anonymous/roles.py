@@ -1,7 +1,8 @@
-"""What each text in an object is, by model and field.
+"""The role of each string in an object, by model and field.
 
-A field whose text has no role here is left out of an anonymous snapshot, so that a new field is never told by
-accident; numbers, times, amounts and words of closed sets need none. A test holds that every text has one.
+A string field without a role here is omitted from an anonymous snapshot, so that a new field is never
+disclosed by accident. Numbers, times, quantities and enumerations need none. A test checks that every string
+has one.
 """
 
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ KEEP: Final = "keep"
 """Text that stays as it is: kinds, versions, and names of plugins and features."""
 
 DROP: Final = "drop"
-"""What no rule reads."""
+"""A string that no rule reads."""
 
 _ROLES: Final = {
     "KubeObject": "apiVersion=group kind=kind",
@@ -177,7 +178,7 @@ _ROLES: Final = {
     "PluginConfig": "name=keep",
     "NodeResourcesFitArgs": "ignoredResources=resource ignoredResourceGroups=resource_domain",
     "ResourceSpec": "name=resource",
-    # what kubestow says itself
+    # written by kubestow itself
     "SnapshotInfo": "notes=keep serverVersion=release",
 }
 
@@ -191,7 +192,7 @@ NAMES_OF_THEIR_OWN: Final = {
     "PriorityClass": "priority",
     "CSIDriver": "driver",
 }
-"""Kind to the role of its objects' names, where that is not `name`."""
+"""The role of object names for each kind whose role is not `name`."""
 
 
 @cache
@@ -214,7 +215,7 @@ def holds_text(annotation: Any) -> bool:
 
 
 def _parts(annotation: Any) -> Iterator[Any]:
-    if hasattr(annotation, "__metadata__"):  # what is behind Annotated, without the notes on it
+    if hasattr(annotation, "__metadata__"):  # the type inside Annotated, without its metadata
         yield annotation.__origin__
     else:
         yield from get_args(annotation)

@@ -23,7 +23,7 @@ class Anonymiser:
     Attributes
     ----------
     notes : list of str
-        What keeps its name, and why; known once all are collected.
+        The names that are kept, and why; available once all are collected.
     """
 
     def __init__(self) -> None:
@@ -76,7 +76,7 @@ class Anonymiser:
         self._words.settle()
 
     def rewritten(self, raw: Mapping[str, Any]) -> dict[str, Any] | None:
-        """Return an object with other names, or None for one of a kind that plays no part."""
+        """Return an object with new names, or None if its kind does not affect scheduling."""
         model = _model(raw)
         return None if model is None else rewritten(self._texts, model, raw)
 
@@ -104,7 +104,7 @@ class Anonymiser:
 def anonymous(
     objects: Iterable[Mapping[str, Any]], anonymiser: Anonymiser, watch: ProgressListener = unwatched
 ) -> Iterator[dict[str, Any]]:
-    """Yield objects with other names, in their order; `watch` hears how far this is.
+    """Yield the objects with new names, in order; `watch` receives progress.
 
     Between the two walks they are in a file without a name, which only this user can read.
     """

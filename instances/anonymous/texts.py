@@ -1,6 +1,6 @@
-"""What becomes of a text in each of its roles.
+"""The rewriting of a string in each of its roles.
 
-The same code runs twice: while words are collected its answers are of no use, then they are what is written.
+The same code runs twice. Its results are discarded while words are collected, and written on the second run.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ _SYSTEM_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
 
 
 def well_known(key: str) -> bool:
-    """Whether the key of a label or taint is of Kubernetes itself, and not somebody's own."""
+    """Whether a label or taint key is defined by Kubernetes itself."""
     return key in public.KEYS
 
 
@@ -166,7 +166,7 @@ class Texts:
         return self._words.word("key", key)
 
     def _zone(self, text: str) -> str:
-        """Return the word for a zone or region; how many hyphens one has tells zones of one region apart."""
+        """Return the pseudonym of a zone or region; the number of hyphens distinguishes a region's zones."""
         if text.count("-") == _HYPHENS_OF_A_ZONE and not self._words.settled:
             region, _, last = text.rpartition("-")
             self._words.word("zone", region)
@@ -256,7 +256,7 @@ class Texts:
         return selector.rewritten(self._driver, lambda word: self._words.word("attribute", word))
 
     def _ebs(self, text: str) -> str:
-        """Return a volume's id; of one with a zone before it, the last part is what the driver knows."""
+        """Return a volume's id; if it has a zone prefix, the driver uses only the last part."""
         if not text.startswith("aws://"):
             return self._words.word("ebs" if _EBS.fullmatch(text) else "name", text)
         last = text.removeprefix("aws://").partition("/")[2].strip("/")

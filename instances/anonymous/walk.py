@@ -32,7 +32,7 @@ class _Field(NamedTuple):
 
 
 def rewritten(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a raw object with other texts; what its model does not read is left out."""
+    """Return a raw object with rewritten strings, omitting fields that its model does not read."""
     kind = str(raw.get("kind"))
     meta = raw.get("metadata")
     name = meta.get("name") if isinstance(meta, dict) else None
@@ -84,7 +84,7 @@ def _part(texts: Texts, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[
 
 
 def _lifted(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a part with what earlier versions have elsewhere in its current place."""
+    """Return a part with the fields of earlier API versions moved to their current location."""
     if model is Device and isinstance(basic := raw.get("basic"), dict):
         return {**raw, **basic}
     if issubclass(model, PodGroupSpec) and isinstance(early := raw.get("podGroupTemplateRef"), dict):
@@ -117,7 +117,7 @@ def _item(texts: Texts, model: type[BaseModel], item: Any) -> Any:
 
 
 def _pair(texts: Texts, raw: Mapping[str, Any], name: str, value: Any) -> Any:
-    """Return the new value, or values, that stand beside the key of a label or taint."""
+    """Return the new value, or values, that belong to the key of a label or taint."""
     key = str(raw.get("key", ""))
     if raw.get("operator") in _NUMERIC:
         texts.numeric.add(key)

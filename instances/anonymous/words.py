@@ -1,8 +1,8 @@
 """Other words for all names, one for each, in the same order.
 
-A text is one word wherever it stands, so that whatever was equal stays equal: a node's name in a label, a
-claim's name in a pod. Within a category new words sort as the old ones did, so that ties between equals go
-the same way. Names that are made of others (`<pod>-<volume>`) are made of their words.
+A string gets the same pseudonym wherever it occurs, so equal values stay equal: a node's name in a label, a
+claim's name in a pod. Within a category, pseudonyms sort like the originals, so ties are broken the same way.
+Composite names (`<pod>-<volume>`) are built from the pseudonyms of their parts.
 """
 
 import re
@@ -35,10 +35,10 @@ _APART: Final = frozenset(("priority", "scheduler", "image", "ip", "iqn", "kind"
 """Categories whose texts are compared with none of another category; each has words of its own."""
 
 _OF_DEVICES: Final = frozenset(("driver", "attribute"))
-"""Categories of what a selector of devices sees."""
+"""Categories of the values that a device selector reads."""
 
 _ONE_NUMBER: Final = {"value": "attribute"}
-"""Categories that share the numbers of another, since their words look alike."""
+"""Categories that share another's numbering, because their pseudonyms have the same form."""
 
 _LEAST_DIGITS: Final = 3
 _KEPT: Final = frozenset(

@@ -1,7 +1,7 @@
 """The bundled instances, each a small story with a known optimum.
 
-An instance is one YAML file of ordinary Kubernetes objects beside this module; `index.yaml` tells its story,
-its source and what is known about it. Everything is read through `importlib.resources`, so that it works from
+An instance is one YAML file of ordinary Kubernetes objects beside this module; `index.yaml` gives its
+description, source and known results. Everything is read through `importlib.resources`, so that it works from
 a wheel as it does in a checkout.
 """
 
@@ -24,7 +24,7 @@ class _Model(BaseModel):
 
 
 class Outcome(_Model):
-    """What one scheduler does with an instance, in numbers of pods.
+    """One scheduler's result on an instance, in numbers of pods.
 
     Attributes
     ----------
@@ -63,14 +63,14 @@ class Entry(_Model):
     name, title, story, source : str
         Slug, headline, a paragraph, and where the example comes from.
     greedy, optimal : str
-        What each scheduler does, as a half-sentence whose subject is the scheduler.
+        Each scheduler's behaviour, as a predicate whose subject is the scheduler.
     needs : tuple of str
-        What the instance uses beyond pods, nodes and budgets: `PodGroup`, `CompositePodGroup`, `DRA`,
+        The features used besides pods, nodes and budgets: `PodGroup`, `CompositePodGroup`, `DRA`,
         `PersistentVolumeClaim`.
     kube_version : KubeVersion
         Whose kube-scheduler it is about: `expect` holds with this `--kube-version`.
     expect : Outcomes
-        What both schedulers are known to do.
+        The known results of both schedulers.
     without : Without, optional
         The same with the proposal's feature gate off.
     """
@@ -127,7 +127,7 @@ def path(name: str) -> Path:
 
 
 def locate(argument: str) -> str:
-    """Return what to read for an instance named on the command line.
+    """Return the input to read for an instance named on the command line.
 
     A file, a folder or a link comes first, `-` is standard input, anything else is the name of a bundled
     instance.

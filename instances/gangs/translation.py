@@ -1,4 +1,4 @@
-"""The state that adapters share: they create and edit pods, add gangs, and report what is not modelled."""
+"""The adapters' shared state: they create and edit pods, add gangs, and report unmodelled features."""
 
 from __future__ import annotations
 

@@ -1,15 +1,15 @@
-"""A round before its constraints: nodes of several sizes, what runs on them, and Deployments that wait.
+"""A round without constraints: nodes of several sizes, running pods, and pending Deployments.
 
-Every family of one constraint begins with it. What is drawn, in this order:
+Every single-constraint family starts from it. Values are drawn in this order:
 
 - Nodes: 8 cpu and 32 GiB; with probability `heterogeneity` half or twice as large, either as likely. Zones
   take turns.
 - Running pods: each node is filled up to the share `in_use` of its cpu, with pods of 250m to 1 cpu of four
   apps of priority 0.
 - Waiting pods: `nodes · pods_per_node`, shared out among `apps` by weights that are uniform from 0.5 to 2.
-  Pods of one app are alike: cpu uniform from 1 to 8 parts, memory 1 to 6 GiB for each cpu, a priority that is
-  uniform over `priorities` levels (100, 200, ...). The parts are scaled so that all waiting pods together ask
-  for the share `utilisation` of the cpu that is free.
+  Pods of one app are identical: cpu uniform from 1 to 8 parts, memory 1 to 6 GiB for each cpu, a priority
+  that is uniform over `priorities` levels (100, 200, ...). The parts are scaled so that all pending pods
+  together request the share `utilisation` of the free cpu.
 - With probability `density` an app has the constraint of the family, independently of all others.
 """
 
@@ -33,13 +33,13 @@ class BareRound:
     Attributes
     ----------
     rng : Random
-        Where everything is drawn from.
+        The source of all random values.
     nodes, running : list
         Objects.
     apps : dict
         Name to its waiting pods.
     others : list
-        Whatever else there is; it stands before the pods.
+        All other objects; they precede the pods.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class BareRound:
         self._wait(nodes * pods_per_node, apps, priorities, free * utilisation)
 
     def _fill(self, node: str, room: int) -> int:
-        """Run pods on a node; return what they take."""
+        """Add running pods to a node; return their usage."""
         used = 0
         while (cpu := self.rng.choice([250, 500, 1000])) <= room - used:
             used += cpu
@@ -98,7 +98,7 @@ class BareRound:
             ]
 
     def objects(self) -> list[Manifest]:
-        """Return everything: nodes, what pods name, running and waiting pods."""
+        """Return all objects: nodes, objects that pods refer to, and running and pending pods."""
         waiting = [pod for pods in self.apps.values() for pod in pods]
         return [*self.nodes, *self.others, *self.running, *waiting]
 

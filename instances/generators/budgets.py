@@ -1,4 +1,4 @@
-"""A full cluster, budgets on what runs, and pods of a higher priority that need its room."""
+"""A full cluster with budgets on its running pods, and higher-priority pods that must preempt."""
 
 from __future__ import annotations
 

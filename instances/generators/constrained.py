@@ -55,14 +55,14 @@ def devices(seed: int, *, devices: int, sharing: str, density: float, **sizes: A
 
 
 def budgets(seed: int, *, budgeted: float, allowed: float, guarded: float, **sizes: Any) -> list[Manifest]:
-    """Budgets and guards of what runs in a full cluster."""
+    """Budgets and guards on the running pods of a full cluster."""
     made = _bare("budgets", seed, (budgeted, allowed, guarded), sizes)
     protect(made, budgeted, allowed, guarded)
     return made.objects()
 
 
 def mixed(seed: int, *, density: float, **sizes: Any) -> list[Manifest]:
-    """Every constraint on each app with the same probability, and budgets on half of what runs."""
+    """Every constraint on each app with the same probability, and budgets on half the running apps."""
     made = _bare("mixed", seed, (density,), sizes)
     rules: list[Constraint] = [
         Placement(made, 0.3),

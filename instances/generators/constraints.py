@@ -1,6 +1,6 @@
 """The constraints of the families, a class each: made for a round, then called with the pods of an app.
 
-The class's own knobs are its arguments; what is drawn is said in its docstring.
+A class's arguments are its parameters; its docstring describes the random values.
 """
 
 from __future__ import annotations

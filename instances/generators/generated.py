@@ -1,7 +1,7 @@
 """Seeded generators of instances: Kubernetes objects as JSON values, the same for the same arguments.
 
-They are what `benchmarks/` measures. What each family stands for is said in its docstring; none of it is a
-recording.
+`benchmarks/` measures them. Each family's docstring describes the workload it models; none is recorded from a
+real cluster.
 """
 
 from __future__ import annotations
@@ -57,10 +57,10 @@ def deployments(
 ) -> list[Manifest]:
     """Deployments that wait in a cluster that is partly in use.
 
-    `pods_per_node` pending pods a node from `apps` Deployments of three priorities, half of them spread over
-    zones and some over hosts; running pods of lower priorities take `in_use` of the capacity, each app of
-    them under a budget. With `demand` the cpu requests are scaled so that all together they ask for this
-    share of what is free.
+    `pods_per_node` pending pods per node from `apps` Deployments of three priorities, half of them spread
+    over zones and some over hosts. Running pods of lower priorities use `in_use` of the capacity, each app
+    under a budget. With `demand`, the cpu requests are scaled so that their total is this share of the free
+    cpu.
     """
     rng = random.Random(f"deployments/{nodes}/{seed}/{pods_per_node}/{apps}/{zones}/{in_use}")
     size = {"cpu": "16", "memory": "64Gi", "pods": "110"}
@@ -125,7 +125,7 @@ def rollout(nodes: int, seed: int, *, pods_per_node: int = 4, apps: int = 50) ->
 
 
 def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int = 100) -> list[Manifest]:
-    """A full cluster, and pods of a higher priority that need the room of running ones.
+    """A full cluster, and higher-priority pods that must preempt running ones.
 
     `pods_per_node` running pods a node, of 40 apps with five low priorities, of different ages, each app
     under a budget of a tenth; `preemptors` pods of ten Deployments, half of them spread over three zones.
@@ -156,7 +156,7 @@ def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int
 
 
 def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> list[Manifest]:
-    """A cluster of two kinds of nodes, each between 30 and 70 % in use, after which nobody has looked.
+    """An unconsolidated cluster of two kinds of nodes, each between 30 and 70 % in use.
 
     Pods of `apps` ReplicaSets of different requests, some of them spread over hosts, a third of the apps
     under a budget of a tenth; a DaemonSet's pod on each node. Every node has its price an hour as a label.

@@ -1,4 +1,4 @@
-"""Objects as they can be posted: priorities stand in classes, since an API server takes them from there."""
+"""Objects that an API server accepts: priorities come from PriorityClasses."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ Manifest = dict[str, Any]
 def plain(objects: list[Manifest]) -> list[Manifest]:
     """Return objects whose pods name classes for their priorities, after the classes.
 
-    The admission plugin Priority refuses a pod whose `spec.priority` is not that of its class; 0 is what a
-    pod without a class has.
+    The Priority admission plugin rejects a pod whose `spec.priority` differs from that of its class; a pod
+    without a class has priority 0.
     """
     found = []
     priorities = set()

@@ -1,7 +1,7 @@
 """A seeded generator of racks with devices and gangs that want them: Kubernetes objects as JSON values.
 
-It stands for an AI cluster and is no recording: nodes with cards in racks, part of them held by running jobs,
-and gangs that start whole, in one rack, with a claim for each member.
+It is a synthetic AI cluster: racks of GPU nodes, partly used by running jobs, and gangs that must start
+together in one rack, with a claim for each member.
 """
 
 from __future__ import annotations

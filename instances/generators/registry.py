@@ -322,7 +322,7 @@ def family_of(name: str) -> Family:
     Raises
     ------
     KubestowError
-        Where there is none.
+        If there is none.
     """
     if name not in FAMILIES:
         raise KubestowError(f"there is no family '{name[:40]}'; choose from {', '.join(FAMILIES)}")
@@ -340,7 +340,7 @@ def generate(name: str, seed: int = 0, **knobs: Value) -> list[dict[str, Any]]:
     Raises
     ------
     KubestowError
-        Where there is no such family or knob, or a value is out of range.
+        If there is no such family or parameter, or a value is out of range.
     """
     family = family_of(name)
     return plain(family.make(seed, **parameters_of(family, knobs)))

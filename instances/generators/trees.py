@@ -1,8 +1,8 @@
 """A seeded generator of one tree of groups in a cluster of blocks and racks: Kubernetes objects.
 
-It stands for a training job of replicas that want racks in one block, and is no recording. Racks are partly
-in use, by pods that nobody here can evict. PodGroups are cut to what is free in the racks of one block, so
-that little is left over; in some rounds one PodGroup more has to fit than there is room for.
+It models a training job whose replicas need racks in one block, and is synthetic. Racks are partly used by
+pods that cannot be preempted. PodGroups are sized to the free capacity in the racks of one block, so that
+little is left over; some rounds need one more PodGroup than fits.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class _Tree:
         self._made = 0
 
     def objects(self) -> list[Manifest]:
-        """Write the cluster, what runs in it, and the tree."""
+        """Return the cluster, its running pods, and the tree."""
         rng = self._rng
         found = [self._node(name, cpu) for name, cpu in self._free.items()]
         for name, cpu in self._free.items():
@@ -71,7 +71,7 @@ class _Tree:
         }
 
     def _cut(self, rack: str) -> list[tuple[int, int]]:
-        """Cut what is free in a rack into groups of equal pods: (pods, cpu of each)."""
+        """Divide a rack's free capacity into groups of equal pods: (pods, cpu of each)."""
         rng = self._rng
         free = {name: cpu for name, cpu in self._free.items() if name.startswith(f"{rack}-")}
         parts = []
@@ -110,7 +110,7 @@ class _Tree:
             children[parent] += 1
             found += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
         found.insert(0, self._composite("root", None, keys["root"]))
-        # who has no children could never stand
+        # a childless group is never satisfied
         found = [item for item in found if children.get(item["metadata"]["name"], 1)]
         for item in found:
             if item["kind"] == "CompositePodGroup":

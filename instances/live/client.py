@@ -1,4 +1,4 @@
-"""GET requests to an API server, tried again where that may help, a bounded number of times.
+"""GET requests to an API server, with a bounded number of retries for transient failures.
 
 A page that was cut off, a server that is busy (429 and 5xx, after as long as its `Retry-After` asks for) and
 one that does not answer are tried again; all else that is no answer is `Refused` at once.
@@ -20,7 +20,7 @@ from .redaction import redacted
 
 TRIES: Final = 6
 FIRST_TRIES: Final = 3
-"""As long as the server has not answered at all, it may be one that is not there."""
+"""Tries before the server's first response; fewer, because it may not exist."""
 
 LONGEST_WAIT: Final = 30.0
 """Seconds; a server that asks for more is asked again after these."""
@@ -32,7 +32,7 @@ _SHOWN: Final = 300
 
 
 class Answer(NamedTuple):
-    """What a server answered, and the time on its clock (None where it did not say)."""
+    """A server's response, and the time on its clock (None if it sent none)."""
 
     document: dict[str, Any]
     time: datetime | None
@@ -46,7 +46,7 @@ class Refused(Exception):
     status : int
         HTTP's.
     document : dict
-        The server's `Status` object, empty where it sent none.
+        The server's `Status` object, empty if it sent none.
     """
 
     def __init__(self, status: int, document: dict[str, Any], words: str) -> None:
@@ -88,7 +88,7 @@ class Client:
         Refused
             If the server answers that it will not.
         KubestowError
-            If there is no answer after `TRIES` tries, or `FIRST_TRIES` where there never was one.
+            If there is no answer after `TRIES` tries, or `FIRST_TRIES` if there never was one.
         """
         target = f"{path}?{urlencode(query)}" if query else path
         wait = _FIRST_WAIT
@@ -138,7 +138,7 @@ def _time(text: str) -> datetime | None:
 
 
 def _refused(response: HTTPResponse, body: bytes) -> Refused:
-    """Return what the server says: a Status object, or a line of text such as the proxy writes."""
+    """Return the server's error: a Status object, or a line of text such as the proxy writes."""
     try:
         document = orjson.loads(unpack("", body))
     except (orjson.JSONDecodeError, KubestowError):

@@ -16,20 +16,20 @@ from .proxy import end, kubectl_proxy, start
 
 
 class Target(NamedTuple):
-    """A cluster in kubectl's words: a context and a kubeconfig file, each kubectl's own where it is empty."""
+    """A kubectl context and kubeconfig file; an empty value selects kubectl's default."""
 
     context: str = ""
     kubeconfig: str = ""
 
     @property
     def options(self) -> tuple[str, ...]:
-        """The options that tell kubectl of it."""
+        """The kubectl options that select it."""
         given = (("context", self.context), ("kubeconfig", self.kubeconfig))
         return tuple(f"--{name}={value}" for name, value in given if value)
 
 
 class Cluster(NamedTuple):
-    """A cluster that answers, and the name of kubectl's context, empty where it has none."""
+    """A reachable cluster, and the name of kubectl's context, empty if it has none."""
 
     client: Client
     name: str
@@ -37,7 +37,7 @@ class Cluster(NamedTuple):
 
 @contextmanager
 def connected(target: Target) -> Iterator[Cluster]:
-    """Give access to a cluster; what it needs of kubectl ends with the block.
+    """Connect to a cluster; the kubectl process ends with the block.
 
     Raises
     ------
@@ -45,7 +45,7 @@ def connected(target: Target) -> Iterator[Cluster]:
         If kubectl does not start.
     """
     name, server = _configured(target)
-    # Behind some gateways many API servers share a host, and only the path tells them apart.
+    # Behind some gateways many API servers share a host, and differ only in the path.
     path = urlsplit(server).path.strip("/")
     with kubectl_proxy((*target.options, *(["--append-server-path=true"] if path else []))) as proxy:
         client = Client(proxy.connection)
@@ -56,7 +56,7 @@ def connected(target: Target) -> Iterator[Cluster]:
 
 
 def _configured(target: Target) -> tuple[str, str]:
-    """Return the context and the server's address, as kubectl is configured; empty where it is not."""
+    """Return the context and the server's address, as kubectl is configured; empty if it is not."""
     fields = 'jsonpath={.current-context}{"\\n"}{.clusters[0].cluster.server}'
     process = start(("kubectl", "config", "view", "--minify", "-o", fields, *target.options))
     try:

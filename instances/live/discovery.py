@@ -57,13 +57,13 @@ class Served(NamedTuple):
 def discover(client: Client) -> list[Served]:
     """Return the kinds that a cluster serves and lets one list, in the order of `ASKED`.
 
-    The version is the one that the models are written for, where it is served, else the one that the server
-    prefers among those that have the kind.
+    The version is the one that the models are written for, if it is served. Otherwise it is the server's
+    preferred version among those that have the kind.
 
     Raises
     ------
     KubestowError
-        If the cluster does not tell.
+        If discovery fails.
     """
     try:
         versions = _versions(client)

@@ -1,4 +1,4 @@
-"""All objects of a cluster that play a part, one after the other, without the fields that play none."""
+"""Stream the objects of a cluster that affect scheduling, without their irrelevant fields."""
 
 from collections.abc import Collection, Iterator
 from datetime import UTC, datetime
@@ -26,16 +26,16 @@ class Fetch:
     ----------
     client : Client
     namespace : str, optional
-        The only namespace whose objects are listed; all by default. What has no namespace is listed whole.
+        The only namespace whose objects are listed; all by default. Cluster-scoped objects are always listed.
     watch : ProgressListener
-        Hears of every page.
+        Called for every page.
     annotations : collection of str
         Annotations to keep besides those that the scheduling rules read.
 
     Attributes
     ----------
     notes : list of str
-        What may make the answer another one than that of the cluster.
+        Reasons why results may differ from the cluster's behaviour.
     unserved : list of str
         The kinds that the cluster does not serve.
     forbidden : list of str

@@ -1,8 +1,7 @@
-"""A list in pages, whatever happens to it on the way.
+"""Paginated listing that survives expired continue tokens.
 
-A list is read as of one moment. Where that takes so long that the server forgets the moment (410), the rest
-is read as of another one, with the token that the server sends for this, or the list is begun anew. Either
-way each object comes once.
+A list is read at one resource version. If that version expires (410), the rest is read at a later one, using
+the token that the server sends, or the list is restarted. Either way each object is yielded once.
 
 Source: the API concepts of Kubernetes, "retrieving large results sets in chunks"; client-go tools/pager.
 """
@@ -18,13 +17,13 @@ LIMIT: Final = 500
 
 _BEGINNINGS: Final = 5
 _IDLE: Final = 100
-"""Pages without a new object, beyond those that a list begun anew repeats."""
+"""The most pages without a new object, beyond those that a restarted list repeats."""
 
 _GONE: Final = 410
 
 
 class Page(NamedTuple):
-    """A part of a list; `torn` where it is of another moment than the part before."""
+    """A part of a list; `torn` if its resource version differs from the previous part's."""
 
     items: list[dict[str, Any]]
     answer: Answer

@@ -28,7 +28,7 @@ _END_SECONDS: Final = 5.0
 _RESPONSE_SECONDS: Final = 90.0
 _ALL_BUT_GET: Final = "^([^G]|G[^E]|GE[^T]|GET.)"
 _API: Final = "^/apis?(/.*)?$"
-# What kubectl says of itself; everything else on its stderr is a credential plugin that talks to its user.
+# kubectl's own messages; everything else on its stderr is a credential plugin prompting the user.
 _OWN_WORDS: Final = re.compile(
     r"^(?:[IWEF]\d{4} |\d{4}/\d\d/\d\d [\d:.]+ http(?:util)?: |error: |Error: |The connection to the server )"
 )
@@ -43,7 +43,7 @@ class SocketConnection(HTTPConnection):
     Parameters
     ----------
     path : str
-        Where the socket is.
+        The path of the socket.
     """
 
     def __init__(self, path: str) -> None:
@@ -99,7 +99,7 @@ class Proxy:
         raise KubestowError(f"kubectl proxy cannot start: {self.complaint()}")
 
     def complaint(self) -> str:
-        """Return what kubectl complained of last."""
+        """Return kubectl's last error message."""
         self._process.wait()
         self.close()
         words = [_LOG_PREFIX.sub("", line) for line in self._words]
@@ -172,7 +172,7 @@ def start(command: Sequence[str]) -> subprocess.Popen[bytes]:
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """End a process, by force where it does not hear."""
+    """Terminate a process, and kill it if it does not exit."""
     process.terminate()
     try:
         process.wait(_END_SECONDS)

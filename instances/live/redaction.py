@@ -1,4 +1,4 @@
-"""What a server or kubectl says, without credentials that it may repeat."""
+"""Remove credentials from the messages of a server or kubectl."""
 
 import re
 from typing import Final
@@ -8,5 +8,5 @@ _CREDENTIALS: Final = re.compile(r"\b(?:(Bearer|Basic)\s+\S+|((?i:bearer|basic))
 
 
 def redacted(text: str) -> str:
-    """Return text in which what follows `Bearer` or `Basic`, as in an Authorization header, is left out."""
+    """Return the text without any token after `Bearer` or `Basic`, as in an Authorization header."""
     return _CREDENTIALS.sub(lambda found: f"{found[1] or found[2]} …", text)

@@ -35,7 +35,7 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
     Raises
     ------
     InputError
-        For what is none, with the file, the group and the field.
+        For invalid input, naming the file, the group and the field.
     """
     offers: list[Offer] = []
     limits: list[GroupLimits] = []

@@ -1,8 +1,8 @@
 """The catalogue of instance types that Karpenter's provider for kwok reads.
 
-A list of types; each has resources and offerings, an offering is a price in one zone for one capacity type.
-A type with one capacity type is a group, its zones are the group's. Offerings that are not available are left
-out.
+It is a list of types, each with resources and offerings. An offering is a price in one zone for one capacity
+type. A type with one capacity type is a group, which has the offerings' zones. Unavailable offerings are
+skipped.
 
 Source: kubernetes-sigs/karpenter kwok/cloudprovider (instance_types.json), designs/kwok-provider.md.
 """
@@ -27,7 +27,7 @@ def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
     Raises
     ------
     InputError
-        For what is none.
+        If the document is not such a catalogue.
     """
     found = [offer for index, item in enumerate(raw) for offer in _type(Section(file, f"[{index}]", item))]
     groups = dict.fromkeys(offer.group for offer in found)

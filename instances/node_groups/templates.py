@@ -1,7 +1,7 @@
 """Templates of node groups, as `what-if` and `suggest` add nodes of them (docs/provision.md, "Formats").
 
-A file has them in one of the formats of what can be bought, or as Kubernetes objects: a Node for each group,
-with its ResourceSlices and CSINode.
+A file gives them in one of the catalogue formats, or as Kubernetes objects: a Node for each group, with its
+ResourceSlices and CSINode.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ def load_templates(path: str) -> tuple[dict[str, Any], ...]:
     Raises
     ------
     InputError
-        For what cannot be read; what objects say that a file gives as such is checked when they are used.
+        If a file cannot be read. Kubernetes objects in a file are validated when they are used.
     """
     found: list[dict[str, Any]] = []
     for file, content in read_files([locate(path)]):
@@ -39,7 +39,7 @@ def load_templates(path: str) -> tuple[dict[str, Any], ...]:
 
 
 def _is_catalogue(document: Any) -> bool:
-    """Whether a document says what can be bought: a list is Karpenter's."""
+    """Whether a document is a node catalogue; a list is Karpenter's format."""
     if isinstance(document, dict):
         return document.get("kind") == KIND or not _FIELDS.isdisjoint(document)
     return isinstance(document, list)

@@ -30,7 +30,7 @@ def unpack(name: str, content: bytes) -> bytes:
         piece = content[start : start + _PIECE]
         while piece:
             if member.eof:
-                piece = piece.lstrip(b"\0")  # what pads the data between members, or after the last
+                piece = piece.lstrip(b"\0")  # padding between members, or after the last
                 if not piece:
                     break
                 member = zlib.decompressobj(_WITH_HEADER)

@@ -16,7 +16,7 @@ from .yaml_text import read_yaml
 def read_documents(
     file: str, content: bytes, watch: ProgressListener = unwatched, *, in_slices: bool = False
 ) -> Iterator[Any]:
-    """Yield the documents of a file; None for an empty one. `watch` hears of the bytes of YAML.
+    """Yield the documents of a file, None for an empty one; `watch` receives progress in YAML bytes.
 
     Parameters
     ----------

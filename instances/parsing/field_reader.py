@@ -33,9 +33,9 @@ class Section:
     ----------
     file : str
     path : str
-        Where it stands, empty for the whole document.
+        Its location; empty for the whole document.
     raw : object
-        What was read there.
+        The parsed value at that location.
 
     Attributes
     ----------
@@ -126,7 +126,7 @@ class Section:
         return self._typed(field, bool, "true or false", default)
 
     def mapping(self, field: str) -> Mapping[str, Any]:
-        """Return a map as it is; empty where the field is absent."""
+        """Return a map as it is; empty if the field is absent."""
         return self._typed(field, dict, "a map", {})
 
     def strings(self, field: str) -> dict[str, str]:
@@ -138,7 +138,7 @@ class Section:
         return dict(found)
 
     def list_of(self, field: str) -> list[Any]:
-        """Return a list as it is; empty where the field is absent."""
+        """Return a list as it is; empty if the field is absent."""
         return self._typed(field, list, "a list", [])
 
     def texts(self, field: str) -> list[str]:

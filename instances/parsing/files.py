@@ -1,7 +1,7 @@
 """From the paths that a user names to the bytes of each file.
 
-A folder is read with all below it: what is hidden is left out, links are followed, and what cannot be looked
-into is an error, since an object that is missing changes the answer. An archive is read like a folder.
+Folders are read recursively: hidden entries are skipped, links are followed, and an unreadable entry is an
+error, because a missing object changes the answer. An archive is read like a folder.
 """
 
 import io
@@ -33,7 +33,7 @@ def read_files(
 ) -> Iterator[tuple[str, bytes]]:
     """Yield name and content of every file, unpacked: files as given, folders in sorted order, `-` for stdin.
 
-    `watch` hears of the bytes of each.
+    `watch` receives progress in bytes for each file.
 
     Raises
     ------
@@ -72,7 +72,7 @@ def _contents(
 
 
 def _read(stream: IO[bytes], name: str, size: int, watch: ProgressListener) -> bytes:
-    """Read a stream to its end, a piece at a time; `size` is 0 where it is not known."""
+    """Read a stream to its end, a piece at a time; `size` is 0 if it is not known."""
     content = bytearray()
     while piece := stream.read(_PORTION):
         content += piece
@@ -86,7 +86,7 @@ def reading(name: str) -> str:
 
 
 def read_file(path: str | Path, what: str) -> tuple[str, bytes]:
-    """Return name and content of the one file that a path stands for; otherwise as `read_files`.
+    """Return the name and content of the single file at a path; otherwise as `read_files`.
 
     Raises
     ------

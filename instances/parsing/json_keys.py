@@ -24,7 +24,7 @@ def may_have_lost_a_key(content: bytes, value: Any) -> bool:
 
 
 def repeated_key(text: str) -> tuple[str, int] | None:
-    """Return the first key that its map holds already, and where it stands again."""
+    """Return the first duplicate key in a map, and the position of the duplicate."""
     maps: list[set[str]] = []
     for token in _TOKEN.finditer(text):
         if token[0] == "{":

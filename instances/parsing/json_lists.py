@@ -1,9 +1,9 @@
 """Long lists in JSON, as `kubectl get -o json` prints them, a slice at a time.
 
-The tree of a large dump takes many times the memory of its text, and most of the time of reading it. Where
-an item ends is guessed from how the first one begins; since a slice that is JSON by itself is a run of
-whole items, a wrong guess shows, and the slice is made longer. What is not JSON, or holds a key twice, is
-left to the reader of whole documents, which says where it is wrong.
+The parsed tree of a large dump takes many times the memory of its text, and most of the reading time. Item
+boundaries are guessed from how the first item begins. A slice that is valid JSON is a run of whole items, so
+a wrong guess is detected and the slice is extended. Invalid JSON and duplicate keys are left to the
+whole-document reader, which reports their position.
 """
 
 import re
@@ -19,20 +19,20 @@ LONG: Final = 1 << 20
 
 _SLICE: Final = 1 << 14
 _VALUE: Final = rb'(?:"[^"\\]*"|\{(?:[^{}"]|"[^"\\]*")*\})'
-# What stands before the items of a list: simple members and flat ones, so that the items are the list's own.
+# The prefix before a list's items: only scalar and flat members, so that the items belong to the list itself.
 _HEAD: Final = re.compile(rb'\s*\{\s*(?:"[^"\\]*"\s*:\s*' + _VALUE + rb'\s*,\s*)*"items"\s*:\s*\[')
 _OPENING: Final = re.compile(rb'(\s*)\{(\s*)("[^"\\]*")')
 
 
 class Items:
-    """The items of a long list, made of their text anew each time that they are asked for.
+    """The items of a long list, parsed from their text on each iteration.
 
     Parameters
     ----------
     content : bytes
         The file.
     slices : list of (int, int)
-        Where in it runs of whole items, with the commas between them, begin and end.
+        The start and end offsets of runs of whole items, including the commas between them.
     number : int
         How many items there are.
     """
@@ -63,7 +63,7 @@ def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | Non
     Returns
     -------
     dict or None
-        None where the text is no such list, or not one without a fault.
+        None if the text is not such a list, or has a fault.
     """
     head = _HEAD.match(content, start, end)
     last = content.rfind(b"]", start, end)
@@ -77,7 +77,7 @@ def read_long_list(content: bytes, start: int, end: int) -> dict[str, Any] | Non
 
 
 def _sliced(content: bytes, start: int, end: int) -> Items | None:
-    """Divide the inside of a list into slices that are JSON by themselves; None where that does not work."""
+    """Divide the inside of a list into slices that are JSON by themselves; None if that does not work."""
     opening = _OPENING.match(content, start, end)
     if opening is None:
         return None
@@ -104,7 +104,7 @@ def _sliced(content: bytes, start: int, end: int) -> Items | None:
 
 
 def _parsed(text: bytes) -> Any:
-    """Return what a text says, None where it is not JSON, or not to be taken as it is."""
+    """Return the parsed value; None if the text is not JSON or cannot be used as it is."""
     try:
         value = orjson.loads(text)
     except orjson.JSONDecodeError:

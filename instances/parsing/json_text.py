@@ -1,6 +1,6 @@
-"""JSON as a program wrote it or a person changed it: the value, or one line about what is wrong where.
+"""Parse generated or hand-edited JSON, reporting an error and its position in one line.
 
-A key that stands twice in one map is an error, as it is in YAML.
+A duplicate key in a map is an error, as it is in YAML.
 """
 
 import json
@@ -18,7 +18,7 @@ _WORD: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
 _NUMBER: Final = re.compile(r"-?[0-9][0-9.eE+-]*")
 _SHOWN: Final = 24
 _SPACE: Final = re.compile(r"[ \t\r\n]*")
-# Finds where a document ends, and makes as little as it can of what is in it.
+# Finds the end of a document while building as little of its content as possible.
 _SCANNER: Final = json.JSONDecoder(
     object_pairs_hook=len, parse_int=len, parse_float=len, parse_constant=len, strict=False
 )
@@ -40,7 +40,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     try:
         return [_read_part(file, content, start, end, in_slices) for start, end in _lines_apart(content)]
     except InputError:
-        pass  # what is said of it is where in the whole file it is
+        pass  # errors give positions in the whole file
     try:
         return [read_json(file, content)]
     except InputError:
@@ -58,7 +58,7 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
 def _lines_apart(content: bytes) -> Iterator[tuple[int, int]]:
     """Yield where documents begin and end that begin on lines of their own.
 
-    In JSON a comma stands between a map that closes and one that opens, and no text holds a line break.
+    In JSON a comma separates a closing brace from an opening one, and no string contains a line break.
     """
     start = 0
     for found in re.finditer(rb"\}[\r\n]+\{", content):
@@ -98,11 +98,11 @@ def read_json(file: str, content: bytes, place: str = "") -> Any:
     Parameters
     ----------
     file : str
-        Where it comes from.
+        The name of the source file.
     content : bytes
         The whole document.
     place : str
-        What it is within the file, empty where it is all of it.
+        Its location within the file; empty if it is the whole file.
 
     Raises
     ------
@@ -113,7 +113,7 @@ def read_json(file: str, content: bytes, place: str = "") -> Any:
 
 
 def _read(file: str, place: str, whole: str | None, start: int, content: bytes) -> Any:
-    """Read the document that starts there in the whole text, which is that document where it is None."""
+    """Read the document at an offset in the whole text; without a whole text, the document is all of it."""
     try:
         value = orjson.loads(content)
     except orjson.JSONDecodeError as error:
@@ -137,9 +137,9 @@ def _fault(file: str, place: str, text: str, position: int, words: str) -> Input
 
 
 def _reason(error: orjson.JSONDecodeError) -> str:
-    """Return what is wrong and what would be right, where the parser's own words are not enough."""
+    """Describe the problem and its remedy, if the parser's own message is insufficient."""
     text, position = error.doc, error.pos
-    signed = text[position - 1 : position] == "-"  # the parser stands behind a sign that it has read
+    signed = text[position - 1 : position] == "-"  # the parser is already past the character
     word = _WORD.match(text, position - signed)
     if word:
         return f"{word[0]} is not a JSON number; write null or a finite number"

@@ -87,7 +87,7 @@ def _lean(
 
 
 def _unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
-    """Return what remains of a field outside the model: an earlier API's spelling, or a source's name."""
+    """Return the retained part of an unmodelled field: an earlier API's spelling, or a source's name."""
     if model is DeviceRequest:
         return _lean(ExactDeviceRequest, {field: value}, drop)
     if field in _EARLY_REFERENCES:

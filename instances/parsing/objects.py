@@ -1,4 +1,4 @@
-"""From documents to typed objects: lists unrolled, kinds recognised, faults told, repetitions refused."""
+"""From documents to typed objects: unroll lists, recognise kinds, report faults, reject duplicates."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -42,7 +42,7 @@ class Objects:
     Parameters
     ----------
     watch : ProgressListener
-        Hears of the objects validated.
+        Receives progress in objects validated.
     hear : callable, optional
         Takes each object that is read and its raw form; a newer copy of an object is passed again.
 
@@ -51,7 +51,7 @@ class Objects:
     ignored : Counter
         Kinds that are not read, with how many objects of each.
     unknown : UnknownFields
-        Fields that the API does not have where they stand.
+        Fields that the API does not define at their location.
     skipped : list of str
         Files in folders and archives that hold no Kubernetes objects.
     clock : Clock
@@ -109,7 +109,7 @@ class Objects:
         return found
 
     def notes(self) -> list[str]:
-        """Describe what was left out: files, outdated copies of objects, unknown fields."""
+        """Describe the ignored input: files, outdated copies of objects, unknown fields."""
         notes = []
         if self.skipped:
             notes.append(f"skipped files that are not readable Kubernetes objects: {first_few(self.skipped)}")
@@ -121,17 +121,17 @@ class Objects:
     def add(self, file: str, document: Any, place: str) -> None:
         """Add a document: an object, a list of objects, or nothing.
 
-        An object that is there already is left out where both say the same in all that is read, as where two
-        dumps overlap.
+        A duplicate object is skipped if both copies agree in all fields that are read, as when two dumps
+        overlap.
 
         Parameters
         ----------
         file : str
-            Where it comes from.
+            The name of the source file.
         document : object
-            What was read.
+            The parsed document.
         place : str
-            Where in the file it stands, for what has no name.
+            Its position in the file, used for objects without a name.
 
         Raises
         ------
@@ -154,7 +154,7 @@ class Objects:
     def _add(self, file: str, place: str, kind: str, version: str, raw: dict[str, Any]) -> None:
         model = find_kind(kind, version)
         if model is None:
-            # A known kind of another group is told apart by that group.
+            # A known kind in another API group is distinguished by that group.
             self.ignored[f"{kind}.{version.rpartition('/')[0]}" if kind in KINDS else kind] += 1
             return
         raw = self._named(kind, raw)

@@ -11,14 +11,14 @@ if TYPE_CHECKING:
 
 
 class Readable(Protocol):
-    """What bytes are read from."""
+    """A source of bytes."""
 
     def read(self, size: int, /) -> bytes:
         """Return the next bytes, at most so many; none at the end."""
 
 
 class PackedStream:
-    """What stands in a file, one value after another.
+    """The values in a file, read in sequence.
 
     Parameters
     ----------
@@ -61,7 +61,7 @@ class PackedStream:
         return cast("int", self._read(self._unpacker.read_array_header))
 
     def end(self) -> None:
-        """Refuse whatever stands behind the value that was read last."""
+        """Reject any data after the last value read."""
         if self._unpacker.read_bytes(1):
             raise InputError(self._name, "", "", "is not a SimKube trace: it has trailing data")
 

@@ -22,11 +22,11 @@ class Row:
         self._cells = cells
 
     def text(self, column: str) -> str:
-        """Return a cell without the blanks around it; empty where the file has no such column."""
+        """Return a cell without the blanks around it; empty if the file has no such column."""
         return self._cells.get(column, "").strip()
 
     def count(self, column: str) -> int:
-        """Return a cell that is a whole number from 0."""
+        """Return a cell as a non-negative integer."""
         value = self.text(column).removesuffix(".0")  # pandas writes 8.0
         if not value.isascii() or not value.isdigit() or len(value) > _DIGITS:
             self.refuse(column, f"must be an integer, not {value[:40]!r}")

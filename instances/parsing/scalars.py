@@ -1,9 +1,9 @@
-"""What a plain scalar of YAML means to kubectl: text, number, truth value or nothing.
+"""The meaning of a plain YAML scalar to kubectl: string, number, Boolean or null.
 
-kubectl prints a text without quotation marks where its YAML library (a fork of go-yaml v2, from before YAML
-1.2) takes it for nothing else: `123e4567` stands there bare, since its value is out of range. So the meaning
-is decided here as that library decides it: by words, by Go's spellings of whole numbers up to 64 bits, by
-decimal floats that a double can hold. All else is text, a time as well.
+kubectl prints a string unquoted if its YAML library (a fork of go-yaml v2, from before YAML 1.2) would not
+read it as another type: `123e4567` is unquoted, because its value is out of range. So types are resolved as
+in that library: by keywords, Go's spellings of integers up to 64 bits, and decimal floats that fit a double.
+Everything else, including a timestamp, is a string.
 
 Source: sigs.k8s.io/yaml, goyaml.v2/resolve.go; yaml.go for keys.
 """
@@ -57,12 +57,12 @@ _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
 
 
 def plain(text: str) -> Any:
-    """Return what a scalar without quotation marks means, as JSON has it; text, if it is nothing else."""
+    """Return the JSON value of an unquoted scalar; a string if it has no other type."""
     return _meaning(text) if not text or text[0] in _NOT_TEXT else text
 
 
 def tagged(tag: str, text: str) -> Any:
-    """Return what a scalar with a tag of its own means; a tag that YAML does not define says nothing.
+    """Return the value of an explicitly tagged scalar; a tag that YAML does not define is ignored.
 
     Raises
     ------
@@ -115,7 +115,7 @@ def _meaning(text: str) -> Any:
 
 
 def _resolve(text: str) -> Any:
-    """Return what the library takes a scalar for: None, a bool, an int, a float, or the text itself."""
+    """Resolve a scalar as the library does: None, a bool, an int, a float, or the string itself."""
     if text in _WORDS:
         return _WORDS[text]
     if text[0] not in ".+-0123456789":
@@ -131,7 +131,7 @@ def _resolve(text: str) -> Any:
 
 
 def _whole(text: str) -> int | None:
-    """Read a whole number of 64 bits in Go's spellings; None if it is none."""
+    """Parse a 64-bit integer in Go's spellings; None if the text is not one."""
     match = _WHOLE.fullmatch(text)
     if match is None or len(text) > _LONGEST:
         return None

@@ -1,8 +1,8 @@
-"""What kube-scheduler-simulator exports, as a list of Kubernetes objects.
+"""Convert a kube-scheduler-simulator export to a list of Kubernetes objects.
 
-Its document has a field for each kind and a `schedulerConfig`, each null where there is nothing
-(`ResourcesForSnap` in simulator/snapshot/snapshot.go of kubernetes-sigs/kube-scheduler-simulator). The
-objects are written without `apiVersion` and `kind`, as Go's client has them in lists.
+The document has a field for each kind and a `schedulerConfig`, each null if empty (`ResourcesForSnap` in
+simulator/snapshot/snapshot.go of kubernetes-sigs/kube-scheduler-simulator). The objects have no `apiVersion`
+or `kind`, as in the Go client's lists.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def as_list(file: str, document: Any) -> Any:
     Raises
     ------
     InputError
-        Where a field of an export is no list.
+        If a field of an export is not a list.
     """
     if not isinstance(document, dict) or not {"pods", "nodes"} <= document.keys():
         return document

@@ -1,7 +1,7 @@
-"""Fields that stand in an object and that the Kubernetes API does not have there: mostly misspellings.
+"""Fields of an object that the Kubernetes API does not define: mostly misspellings.
 
-They are ignored, as an API server ignores them that is not asked to be strict, but they are told: a misspelt
-constraint is kept by no scheduler. Only the parts of objects that models read are looked into.
+They are ignored, as by an API server without strict validation, but reported, because no scheduler enforces a
+misspelt constraint. Only the parts of objects that models read are checked.
 """
 
 import re
@@ -22,9 +22,9 @@ _MOST_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
 # Parts of earlier versions, which the models read in the shape of the newest one.
 _EARLIER: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
-# What these hold is another kind for each plugin.
+# The content of these has a different kind for each plugin.
 _OPEN: Final = frozenset((("PluginConfig", "args"),))
-_MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not worth checking
+_MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not checked
 _INDEX: Final = re.compile(r"\[[^]]*\]")
 
 
@@ -45,7 +45,7 @@ class UnknownFields:
         """By kind and field, the objects that use one of `UNMODELLED_FIELDS`."""
 
     def look_at(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> None:
-        """Look through an object that a model reads; `title` says which one it is, where that is needed."""
+        """Check an object that a model reads; `title` supplies its name if one is needed."""
         for found in unknown_fields(model, raw):
             if (field := found.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
                 self.unmodelled.setdefault((model.model_fields["kind"].default, field), set()).add(title())
@@ -114,12 +114,12 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
 
 
 class Shape:
-    """What may stand in a part of an object.
+    """The fields allowed in a part of an object.
 
     Attributes
     ----------
     model : type
-        What reads the part.
+        The model that reads the part.
     known : frozenset of str
         The names of all fields.
     parts : dict
@@ -169,7 +169,7 @@ _SHAPES: Final[dict[type[BaseModel], Shape]] = {}
 
 
 def shape_of(model: type[BaseModel]) -> Shape:
-    """Return what may stand in the part of an object that a model reads."""
+    """Return the fields allowed in the part of an object that a model reads."""
     shape = _SHAPES.get(model)
     if shape is None:
         shape = _SHAPES[model] = Shape(model)

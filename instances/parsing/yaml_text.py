@@ -1,9 +1,9 @@
-"""YAML as kubectl reads it: the documents, or one line about what is wrong where.
+"""Parse YAML as kubectl does, reporting an error and its position in one line.
 
-The C parser's events become values at once, without a tree of nodes between. What a scalar means is said in
-`scalars`. A key that stands twice in one map is an error. What an alias repeats is built once and shared;
-since its readers read it again and again, a document that would be far longer written out is refused, by the
-measure of the library that kubectl uses.
+The C parser's events are converted directly to values, without a node tree. `scalars` defines the meaning of
+scalars. A duplicate key in a map is an error. An aliased value is built once and shared. Because readers
+still visit every repetition, a document that would expand excessively is rejected, by the same measure as in
+kubectl's library.
 
 Source: sigs.k8s.io/yaml, goyaml.v2/decode.go (`allowedAliasRatio`).
 """
@@ -27,7 +27,7 @@ _MOST_OF_MANY: Final = 0.10
 
 
 def read_yaml(file: str, content: bytes, watch: ProgressListener = unwatched) -> Iterator[Any]:
-    """Yield the documents of a file in UTF-8; None for an empty one. `watch` hears of the bytes.
+    """Yield the documents of a UTF-8 file, None for an empty one; `watch` receives progress in bytes.
 
     Raises
     ------
@@ -63,7 +63,7 @@ def _complaint(error: yaml.YAMLError) -> str:
 
 
 class _Open:
-    """Stands for what an anchor names until all of it is read."""
+    """Placeholder for an anchored value that is still being read."""
 
 
 _OPEN: Final = _Open()

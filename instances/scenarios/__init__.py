@@ -25,11 +25,11 @@ NAMES: Final = (
     "zone-outage",
     "hour-of-arrivals",
 )
-"""All of them; the first is what `kubestow simulate` runs when none is named."""
+"""All bundled scenarios; the first is the default of `kubestow simulate`."""
 
 
 class Story(NamedTuple):
-    """What a scenario is about."""
+    """The description of a scenario."""
 
     name: str
     title: str
@@ -67,7 +67,7 @@ def path(name: str) -> Path:
 
 
 def locate(argument: str) -> str:
-    """Return what to read for a scenario named on the command line: a file, `-`, or a bundled one.
+    """Return the input for a scenario named on the command line: a file, `-`, or a bundled one.
 
     Raises
     ------

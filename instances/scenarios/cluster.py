@@ -24,7 +24,7 @@ HOST: Final = "kubernetes.io/hostname"
 
 @dataclass(frozen=True, slots=True)
 class ClusterSource:
-    """What a cluster is read from.
+    """The source of a scenario's cluster.
 
     Attributes
     ----------
@@ -68,9 +68,9 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
     Parameters
     ----------
     folder : Path
-        What paths are relative to.
+        The base of relative paths.
     locate : callable
-        From an instance's name to what to read.
+        Maps an instance's name to its input.
     """
     instance, files = section.text("instance", ""), section.texts("files")
     objects = section.list_of("objects")

@@ -1,4 +1,4 @@
-"""What happens in a scenario, by hand: one entry of its events."""
+"""One entry of a scenario's hand-written events."""
 
 from __future__ import annotations
 

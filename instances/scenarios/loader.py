@@ -1,4 +1,4 @@
-"""Scenarios from YAML: a cluster and what happens to it (docs/simulate.md has the format)."""
+"""Scenarios from YAML: a cluster and its events (docs/simulate.md has the format)."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ def load_scenario(
     path : str or Path
         A YAML or JSON file, `-` for standard input.
     locate : callable
-        From an instance's name to what to read.
+        Maps an instance's name to its input.
     feature_gates : FeatureGates, optional
         Gates that are off beside those that the scenario switches off.
     cluster : callable, optional
-        What takes the place of the scenario's own cluster, which is not read, and of its start.
+        Replaces the scenario's own cluster, which is then not read, and its start time.
 
     Raises
     ------

@@ -20,7 +20,7 @@ def refuse_unknown_nodes(
     Parameters
     ----------
     sections : sequence of Section
-        Where the events stand.
+        The sections that define the events.
     events : sequence of TimedEvent
         In the order of the sections.
     snapshot : Snapshot

@@ -1,7 +1,7 @@
 """A trace of SimKube as events of a scenario.
 
-A pod that finished runs, once it has started, as long as it ran in the trace; others run on. What the trace
-says of pods that a workload owns is not used.
+A pod that finished in the trace runs for the same duration once it has started; other pods keep running. The
+trace's lifetimes of pods owned by a workload are not used.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """What a trace says.
+    """The contents of a trace.
 
     Attributes
     ----------
     events : tuple of TimedEvent
         In the order of their times, from 0.
     end : int
-        The time of the last event, whether it plays a part or not (nanoseconds).
+        The time of the last event, even if it does not affect scheduling (nanoseconds).
     notes : tuple of str
-        Kinds that play no part, with how often one was applied.
+        The kinds that do not affect scheduling, with how often each was applied.
     """
 
     events: tuple[TimedEvent, ...]
@@ -51,7 +51,7 @@ def load_sktrace(path: Path) -> Trace:
     Raises
     ------
     InputError
-        Where it is no trace of version 2, or has an object that an API server would refuse.
+        If it is not a version 2 trace, or has an object that an API server would reject.
     KubestowError
         Without the extra `traces`.
     """

@@ -1,4 +1,4 @@
-"""Suites for regression: where their rounds come from, and what is known of them (docs/regress.md).
+"""Regression suites: the sources of their rounds, and the best-known values (docs/regress.md).
 
 Beside this module is the suite of the catalogue; its best known values are written by `kubestow regress`.
 """

@@ -24,19 +24,19 @@ def new_suite(
     effort: Mapping[str, Any],
     gates_on: Iterable[str] = (),
 ) -> tuple[Path, Path, dict[str, Any]]:
-    """Return the file of a new suite, that of what will be known of it, and the document of the former.
+    """Return the paths of a new suite and its best-known values, and the suite's document.
 
     Parameters
     ----------
     instances : sequence of str
         Files, folders and names of bundled instances, as they are named on the command line.
     effort : mapping
-        `timeLimit`, `workers` and `seed`; None for what is usual.
+        `timeLimit`, `workers` and `seed`; None for the default.
 
     Raises
     ------
     KubestowError
-        Where one of the two files is there, or an instance is standard input.
+        If either file already exists, or an instance is standard input.
     """
     path, known = files_of(argument)
     for each in (path, known):
@@ -55,7 +55,7 @@ def new_suite(
 
 
 def _named(instance: str, folder: Path) -> str:
-    """Return what a suite in a folder calls an instance."""
+    """Return an instance's name in a suite in the given folder."""
     if Path(catalogue.locate(instance)) == Path(instance):
         return Path(os.path.relpath(instance, folder.resolve())).as_posix()
     return instance

@@ -28,10 +28,10 @@ KNOWN_FILE: Final = "best-known.yaml"
 
 
 def files_of(argument: str) -> tuple[Path, Path]:
-    """Return the file of a suite and that of what is known of it; neither needs to exist.
+    """Return the paths of a suite and its best-known values; neither needs to exist.
 
-    A folder has `suite.yaml` and `best-known.yaml`; beside any other file NAME.yaml it is
-    NAME.best-known.yaml. What does not exist and does not end as a file of YAML does is a folder.
+    A folder has `suite.yaml` and `best-known.yaml`; any other file NAME.yaml is paired with
+    NAME.best-known.yaml. A path that does not exist and has no YAML extension is taken as a folder.
     """
     path = Path(argument)
     if argument == CATALOGUE and not path.exists():
@@ -48,7 +48,7 @@ def load_suite(argument: str) -> Suite:
     Raises
     ------
     InputError
-        For anything that is none; what its instances hold is not looked at.
+        If the file is not a valid suite. The contents of its instances are not checked.
     """
     if not argument:
         raise KubestowError("an empty argument names no suite; the current folder is '.'")

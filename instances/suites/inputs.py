@@ -1,4 +1,4 @@
-"""The rounds of a suite as snapshots, each with a hash of what it was read from."""
+"""The rounds of a suite as snapshots, each with a hash of its input."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def load_round(suite: Suite, instance: SuiteInstance, watch: ProgressListener = unwatched) -> SuiteRound:
-    """Read a round of a suite; what cannot be read is a round that says why."""
+    """Read a round of a suite; an unreadable input gives a round that carries the error."""
     rules = rules_of(suite, instance)
     try:
         contents = list(read_files([instance.source], watch))
@@ -44,7 +44,7 @@ def load_round(suite: Suite, instance: SuiteInstance, watch: ProgressListener = 
 
 
 def hash_of(contents: Iterable[tuple[str, bytes]], source: str) -> str:
-    """Return a hash of files: what they hold, unpacked, and what they are called below a folder."""
+    """Return a hash of the files' uncompressed contents and their names relative to a folder."""
     digest = hashlib.sha256()
     folder = Path(source).is_dir()
     for file, content in contents:

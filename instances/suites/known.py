@@ -1,4 +1,4 @@
-"""From a file of best known values (`best-known.yaml`) to what is known of each round."""
+"""Read the best-known values of each round from `best-known.yaml`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SCHEDULERS = ("greedy", "optimal")
 
 
 def load_known(path: str) -> dict[str, KnownInstance]:
-    """Read what is known of the rounds of a suite; nothing where there is no file.
+    """Read the best-known values of a suite's rounds; empty if the file does not exist.
 
     Raises
     ------

@@ -5,7 +5,7 @@ Nodes have `sn, cpu_milli, memory_mib, gpu, model`; pods have `name, cpu_milli, 
 gpu_milli` and, in most lists, `gpu_spec` (models joined by `|`) and `qos`.  With `num_gpu` 1, `gpu_milli` is
 the share of one GPU in thousandths; with more it is 1000, whole GPUs.
 
-What the trace does not say is decided here:
+The trace leaves some details open, which are decided here:
 
 - The list is one batch of pending pods, in its order: the time columns are not used, nor is the phase.
 - `gpus=devices`: every GPU is a device of 1000 `milli` that several allocations may share (KEP-5075), and
@@ -58,7 +58,7 @@ def read_openb(nodes_file: str | Path, pods_file: str | Path) -> tuple[Table, Ta
     Raises
     ------
     InputError
-        Where one cannot be read, or is a folder of several files.
+        If one cannot be read, or is a folder of several files.
     """
     wanted = "one table of the openb trace"
     return read_file(nodes_file, wanted), read_file(pods_file, wanted)
@@ -73,12 +73,12 @@ def load_openb(
     feature_gates: FeatureGates | None = None,
     watch: ProgressListener = unwatched,
 ) -> Snapshot:
-    """Read the trace's two files into a snapshot; `watch` hears of the objects made of them.
+    """Read the trace's two files into a snapshot; `watch` receives progress in objects.
 
     Raises
     ------
     InputError
-        Naming file, row and column, for what is not in the shape of the trace.
+        If the input does not have the trace's format, naming the file, row and column.
     """
     return snapshot_of(
         openb_objects(*read_openb(nodes_file, pods_file), options or OpenbOptions()),
@@ -90,12 +90,12 @@ def load_openb(
 
 
 def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) -> list[Manifest]:
-    """Return the Kubernetes objects that stand for the trace's two files, as JSON values.
+    """Return the Kubernetes objects for the trace's two files, as JSON values.
 
     Raises
     ------
     InputError
-        Naming file, row and column, for what is not in the shape of the trace.
+        If the input does not have the trace's format, naming the file, row and column.
     """
     nodes = [_Node.read(row) for row in rows_of(*node_table, _NODE_COLUMNS, "sn")]
     pods = [_Pod.read(row) for row in rows_of(*pod_table, _POD_COLUMNS, "name")]
@@ -111,7 +111,7 @@ def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) ->
     for node in nodes[: options.nodes]:
         objects += node.objects(options)
     if options.gpus == "devices" and not any(node.gpus for node in nodes[: options.nodes]):
-        # An empty slice tells a cluster without GPUs from a dump that omits ResourceSlices.
+        # An empty slice distinguishes a cluster without GPUs from a dump that omits ResourceSlices.
         objects += [resource_slice("no-gpus", node.name, DRIVER, devices=[]) for node in nodes[:1]]
     for pod in taken:
         objects += pod.objects(options)
@@ -191,7 +191,7 @@ class _Pod:
         return cls(row.text("name"), cpu, memory, gpus, milli, models, qos)
 
     def again(self, time: int) -> "_Pod":
-        """Return the pod as it stands in the list's first copy (0), in its second (1), and so on."""
+        """Return the pod for the list's first copy (0), its second (1), and so on."""
         if not time:
             return self
         name = f"{self.name}-{time + 1}"

@@ -1,4 +1,4 @@
-"""How the openb trace is read: how much of it, in which order, and what its GPUs become (docs/openb.md)."""
+"""Options for reading the openb trace: its size, order and GPU representation (docs/openb.md)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class OpenbOptions:
     nodes : int or None
         Take the first n nodes of the list; all by default.
     pods : int or None
-        Take the first n pods; the list is repeated where it ends, under new names (`openb-pod-0000-2`).
+        Take the first n pods; if the list is too short it is repeated under new names (`openb-pod-0000-2`).
     shuffle : int or None
         Seed for shuffling both lists before anything is taken; the order of the files by default.
     gpus : str

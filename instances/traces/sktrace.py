@@ -2,13 +2,12 @@
 
 A trace is one MessagePack map: `version`, `config`, `events`, `index` and `pod_lifecycles` (crate sk-store of
 acrlabs/simkube). An event has a time `ts` (Unix seconds) and the objects that were applied and deleted; the
-first is what there was when the trace begins. `pod_lifecycles` says for a pod, or for what owns pods, when
-they ran.
+first event holds the initial objects. `pod_lifecycles` gives the run times of a pod, or of an owner's pods.
 
 The file is read as a stream: one event is in memory at a time. Decided here:
 
-- Objects come as they were posted; where a pod has run is left out, since placing it is what is asked.
-- Kinds that play no part are left out, and counted.
+- Objects are read as they were posted, without the nodes that pods ran on, since those are to be chosen.
+- Kinds that do not affect scheduling are skipped and counted.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ Item = tuple[type[KubeObject], dict[str, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """What happened at one time.
+    """The changes at one time.
 
     Attributes
     ----------
@@ -67,17 +66,17 @@ class TraceReader:
     start : int
         The time of the first event, in Unix seconds.
     end : int
-        The time of the last event read, whether it plays a part or not (nanoseconds from the first).
+        The time of the last event read, even if it does not affect scheduling (nanoseconds from the first).
     lives : dict
         The lives of pods that belong to no workload, by key: a list for each incarnation, as the trace has
         them. It is full once all moments are read.
     ignored : Counter
-        Kinds that play no part, with how often one was applied.
+        The kinds that do not affect scheduling, with how often each was applied.
 
     Raises
     ------
     InputError
-        By `moments`, where it is no trace of version 2.
+        From `moments`, if it is not a version 2 trace.
     KubestowError
         Without the extra `traces`.
     """
@@ -92,7 +91,7 @@ class TraceReader:
         self.ignored: Counter[str] = Counter()
 
     def moments(self) -> Iterator[Moment]:
-        """Yield the events in the order of their times, and read what stands after them."""
+        """Yield the events in time order, then read the rest of the file."""
         stream, version = self._stream, None
         for _ in range(stream.map_length()):
             field = stream.value()
@@ -110,7 +109,7 @@ class TraceReader:
         self._refuse_version(version)
 
     def notes(self) -> tuple[str, ...]:
-        """Return a note on the kinds that play no part, if there are some."""
+        """Return a note on the kinds that do not affect scheduling, if there are any."""
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(self.ignored.items()))
         return (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
 
@@ -168,7 +167,7 @@ def opened(path: Path) -> Iterator[BinaryIO]:
     Raises
     ------
     InputError
-        Where that, or reading it, fails.
+        If that, or reading it, fails.
     """
     try:
         with path.open("rb") as file:

@@ -1,1 +1,1 @@
-"""What if: changes as options and files say them, and the cluster after them."""
+"""What-if changes from options and files, and the cluster that results."""

@@ -32,7 +32,7 @@ def changed_by(snapshot: Snapshot, change_set: ChangeSet) -> Changed:
     Raises
     ------
     KubestowError
-        Where a change cannot be made, with the change's place.
+        If a change cannot be made, with the change's place.
     """
     groups = _groups(snapshot, change_set)
     changed = Changed(change_set=change_set, snapshot=snapshot)

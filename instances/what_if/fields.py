@@ -1,7 +1,7 @@
 """One object with other fields: a path and a value, or a JSON merge patch.
 
-The object is read again as any input is, so what the API server would refuse is refused here, and a field
-that the API does not have is an error, too.
+The changed object is parsed again like any input, so it is rejected if the API server would reject it. A
+field that the API does not define is also an error.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def patch(changed: Changed, change: Patch) -> Changed:
 
 
 def _put(raw: Any, path: list[str | int], value: Any, told: str) -> None:
-    """Put a value at a path, making maps on the way; null takes away what is there."""
+    """Set a value at a path, creating maps as needed; null deletes the existing value."""
     here = raw
     for step, after in itertools.pairwise(path):
         here = _child(here, step, [] if isinstance(after, int) else {}, told)

@@ -1,4 +1,4 @@
-"""Changes from a file that can be kept (docs/what-if.md has the format)."""
+"""Changes from a reusable file (docs/what-if.md has the format)."""
 
 from __future__ import annotations
 
@@ -51,12 +51,12 @@ def read_changes(file: str, raw: Any) -> ChangeSet:
 
 
 def load_profile(path: str) -> dict[str, Any]:
-    """Read a KubeSchedulerConfiguration as it stands in a file.
+    """Read a KubeSchedulerConfiguration from a file, as written.
 
     Raises
     ------
     InputError
-        For what is none.
+        If the file is not a KubeSchedulerConfiguration.
     """
     return parse_profile(*read_file(path, "one KubeSchedulerConfiguration"))
 

@@ -73,7 +73,7 @@ def remove(changed: Changed, change: RemoveNode) -> Changed:
 
 
 def _without(changed: Changed, names: Collection[str]) -> Changed:
-    """Take nodes away with what is theirs; pods that have a controller are made again."""
+    """Remove nodes and their dependent objects; pods that have a controller are recreated."""
     pods = [
         pod
         for pod in changed.snapshot.pods

@@ -1,7 +1,7 @@
 """Changes as the options of `kubestow what-if` spell them.
 
-They are made in one order, whichever stands first: profile, fields, copies, cordons, pods and nodes
-that go, nodes that come. A file has them in its own order.
+They are applied in a fixed order, regardless of the command line: profile, fields, copies, cordons, removed
+pods and nodes, added nodes. A file's changes are applied in its own order.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 NAME = "options"
-"""What changes that options spell are called where they have no other name."""
+"""The default name of the changes given as options."""
 
 
 def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSet | None:
-    """Return the changes of a command line; None where there are none.
+    """Return the changes of a command line; None if there are none.
 
     Parameters
     ----------
@@ -47,7 +47,7 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
     Raises
     ------
     KubestowError
-        For what is not spelled right, with the option.
+        If an option is malformed, naming the option.
     """
     changes: list[Change] = [
         *(UseProfile(load_profile(path)) for path in given["profile"]),
@@ -70,7 +70,7 @@ def changes_of(given: Mapping[str, Sequence[str]], name: str = NAME) -> ChangeSe
 
 
 def _bare(option: str, text: str) -> str:
-    """Return the name of a node, also where it is spelled `node/NAME`."""
+    """Return the name of a node, also if it is spelled `node/NAME`."""
     name = text.removeprefix("node/")
     if not name:
         raise KubestowError(f"{option}: expected the name of a node")

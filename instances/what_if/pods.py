@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def delete(changed: Changed, change: DeletePod) -> Changed:
-    """Take a pod away; one that has a controller is made again."""
+    """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
     fate, again = fate_of(pod), frozenset({pod.key})
     if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):

@@ -70,7 +70,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     Raises
     ------
     KubestowError
-        Where there is none, or more than one.
+        If there is none, or more than one.
     """
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
     place = _places().get(kind.lower())

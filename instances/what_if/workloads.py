@@ -59,7 +59,7 @@ def scale(changed: Changed, change: ScaleWorkload) -> Changed:
 
 
 def _refuse_owned(snapshot: Snapshot, item: KubeObject) -> None:
-    """Refuse to scale what a Deployment of the input would scale back."""
+    """Refuse to scale a workload that a Deployment of the input would scale back."""
     owner = item.metadata.controller
     if owner is not None and owner.kind == "Deployment":
         key = f"{item.namespace}/{owner.name}"

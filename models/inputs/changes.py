@@ -13,7 +13,7 @@ from ..kubernetes.node import ZONE
 from ..snapshot import Snapshot
 
 LIKE: Final = "like:"
-"""What stands before the name of a node of the input that new ones are copies of."""
+"""The prefix of the name of an input node that new nodes copy."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,7 +41,7 @@ class Knob:
 
     @property
     def values(self) -> str:
-        """What it takes, in words."""
+        """A description of the accepted values."""
         if self.choices:
             return ", ".join(self.choices)
         return f"{self.least:,g} to {self.most:,g}"
@@ -52,7 +52,7 @@ class Knob:
         Raises
         ------
         KubestowError
-            Where it is not of the knob's type, or out of range.
+            If it has the wrong type for the parameter, or is out of range.
         """
         if self.choices:
             return self.check(text)
@@ -67,7 +67,7 @@ class Knob:
         Raises
         ------
         KubestowError
-            Where it is not of the knob's type, or out of range.
+            If it has the wrong type for the parameter, or is out of range.
         """
         if self.choices:
             right = value in self.choices
@@ -110,7 +110,7 @@ class Family:
         Raises
         ------
         KubestowError
-            Where there is none.
+            If there is none.
         """
         for knob in self.knobs:
             if knob.name == name:

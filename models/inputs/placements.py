@@ -7,7 +7,7 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Placements:
-    """Where a scheduler put the pods of a round.
+    """The nodes on which a scheduler placed the pods of a round.
 
     Attributes
     ----------

@@ -16,7 +16,7 @@ from ..kubernetes.karpenter import NodePool
 from .changes import AddNodes, ChangeSet
 
 MILLION: Final = 1_000_000
-"""What one unit of money has of the units in which prices are added."""
+"""Prices are added in millionths of a currency unit."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -28,7 +28,7 @@ class Offer:
     name : str
         The template Node's name, and the prefix of new node names.
     group, zone : str
-        `zone` is empty where the template has none.
+        `zone` is empty if the template has none.
     objects : tuple of mapping
         Kubernetes objects: a Node of that name, with its ResourceSlices and CSINode.
     price : int
@@ -63,7 +63,7 @@ class SharedLimit:
     most: int
 
     def left(self, counts: Sequence[int]) -> int:
-        """Return what remains after a purchase; negative if it exceeds the limit."""
+        """Return the remainder after a purchase; negative if it exceeds the limit."""
         return self.most - sum(weight * counts[k] for k, weight in self.weights.items())
 
 
@@ -89,7 +89,7 @@ class Catalogue:
         return self._by_group.get(name, ())
 
     def price(self, counts: tuple[int, ...]) -> int:
-        """Return what a purchase costs, in millionths; `counts` has a number for each offer."""
+        """Return the price of a purchase, in millionths; `counts` has a number for each offer."""
         return sum(n * offer.price for n, offer in zip(counts, self.offers, strict=True))
 
     def allows(self, counts: tuple[int, ...]) -> bool:
@@ -115,7 +115,7 @@ class Catalogue:
         )
 
 
-#: The highest price of a node, and of a purchase, with which sums stay exact whole numbers.
+# The highest prices of a node and of a purchase for which sums remain exact integers.
 MOST_OF_A_NODE: Final = 10**6
 MOST_OF_ALL: Final = 10**11
 
@@ -126,7 +126,7 @@ def in_millionths(price: float | str, most: int = MOST_OF_A_NODE) -> int:
     Raises
     ------
     ValueError
-        For what is no number, negative, or more than `most`.
+        If the value is not a number, is negative, or exceeds `most`.
     """
     try:
         found = Decimal(str(price))

@@ -1,4 +1,4 @@
-"""A scenario: a cluster and what happens to it, for `kubestow simulate`.
+"""A scenario: a cluster and its events, for `kubestow simulate`.
 
 Times are whole nanoseconds from the scenario's start, as in the scheduling queue.
 """
@@ -26,7 +26,7 @@ class Put:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """An object is deleted: a pod gracefully, a workload with its pods, a node with what runs on it."""
+    """An object is deleted: a pod gracefully, a workload or a node together with its pods."""
 
     kind: str
     key: str

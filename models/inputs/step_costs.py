@@ -81,5 +81,5 @@ class StepCosts:
     request: Fraction = Fraction(1, 2)
 
     def of(self, kind: str) -> int | None:
-        """Return the cost of a kind of step; None where there is none of it in the menu."""
+        """Return the cost of a kind of step; None if that kind is not in the menu."""
         return self.costs.get(kind)

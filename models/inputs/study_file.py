@@ -28,7 +28,7 @@ MOST_RUNS: Final = 100_000
 
 
 def _counted(value: Any) -> Any:
-    """A number of seeds stands for the seeds from 0 on."""
+    """A count of seeds means that many seeds, starting at 0."""
     if isinstance(value, int) and value > MOST_RUNS:
         raise ValueError(f"must be at most {MOST_RUNS}, not {value}")
     return tuple(range(value)) if isinstance(value, int) and not isinstance(value, bool) else value
@@ -125,7 +125,7 @@ _GOES_WITH: Final = {
 
 
 class Source(StudyPart):
-    """Where instances come from: a path, a generator with seeds, or a trace.
+    """A source of instances: a path, a generator with seeds, or a trace.
 
     Attributes
     ----------
@@ -149,7 +149,7 @@ class Source(StudyPart):
     every : str or None
         An interval at which to take instances. Without `at` or `every`, the whole trace is one batch.
     family : str or None
-        What the report groups by; by default the generator, `bundled`, or the path as it is written.
+        The report's grouping key; by default the generator, `bundled`, or the path as written.
     """
 
     path: Path | None = None

@@ -26,7 +26,7 @@ class SuiteInstance:
     Attributes
     ----------
     name : str
-        What the best known values call it; unique within the suite.
+        Its name in the best-known values; unique within the suite.
     source : str
         The path of a file or folder, as it can be opened.
     kube_version : KubeVersion
@@ -95,9 +95,9 @@ class SuiteRound:
     name : str
         That of the instance.
     rules, input : str
-        As in `KnownInstance`; the latter is empty where it could not be read.
+        As in `KnownInstance`; the latter is empty if it could not be read.
     snapshot : Snapshot or None
-        Its name is that of the round; None where it could not be read, for the reason `error`.
+        Its name is that of the round; None if it could not be read, for the reason `error`.
     missing : bool
         Whether the reason is that there is no file.
     """
@@ -121,7 +121,7 @@ class KnownTier:
     by : str
         The version of kubestow that first reached it.
     bound : int or None
-        The best bound on it given the values of the tiers above; None for greedy, and where there is none.
+        The best bound on it given the values of the tiers above; None for greedy, or if there is none.
     bound_by : str
         The version that first proved the bound; empty without one.
     """

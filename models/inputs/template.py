@@ -23,7 +23,7 @@ _Ranked = TypeVar("_Ranked", Pod, PodGroup, CompositePodGroup)
 
 @dataclass(frozen=True)
 class Template:
-    """What is copied.
+    """The pod or gang to copy.
 
     Attributes
     ----------
@@ -40,7 +40,7 @@ class Template:
     configuration : KubeSchedulerConfiguration or None
         Replaces the cluster's, to add a profile for the template's scheduler.
     notes : tuple of str
-        What is not modelled about the template.
+        Notes on the template's unmodelled features.
     """
 
     pod: Pod
@@ -55,7 +55,7 @@ class Template:
 
     @property
     def key(self) -> str:
-        """The name of what is copied."""
+        """The name of the copied pod or gang."""
         return (self.tree[0] if self.tree else self.group or self.pod).key
 
     @property
@@ -155,7 +155,7 @@ class Round:
 
 
 def _doubled(item: _Ranked) -> _Ranked:
-    """Double the priority of a pod or group; what compares with it compares as before."""
+    """Double the priority of a pod or group, which preserves the order of priorities."""
     change: dict[str, int] = {}
     if item.spec.priority is not None:
         change["priority"] = 2 * item.spec.priority

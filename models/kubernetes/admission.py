@@ -1,4 +1,4 @@
-"""What the Priority admission plugin of the API server does with a new pod or pod group.
+"""The API server's Priority admission plugin, for a new pod or pod group.
 
 Sources: kubernetes plugin/pkg/admission/priority; KEP-4664 for the guard.
 """
@@ -63,12 +63,12 @@ _AnyItem = TypeVar("_AnyItem", Pod, PodGroup, CompositePodGroup)
 
 
 def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
-    """Return a pod or a pod group with its priority and what comes with it, where it lacks them.
+    """Return a pod or pod group with its priority and related fields filled in, if missing.
 
-    From its class, else the global default: `priority`, `preemptionPolicy` and, for a pod, KEP-4664's
-    `allowDisruptionByPriorityGreaterThanOrEqual`. Without a class a pod has priority 0, and a group that
-    states none stays without, to take that of its pods. What is set already stays: a class that has changed
-    since does not change existing pods.
+    `priority`, `preemptionPolicy` and, for a pod, KEP-4664's `allowDisruptionByPriorityGreaterThanOrEqual`
+    come from its class, or else the global default. Without a class a pod has priority 0, and a group without
+    a priority takes that of its pods. Fields that are already set are kept, since changing a class does not
+    change existing pods.
 
     Raises
     ------

@@ -73,7 +73,7 @@ class ResourceQuota(KubeObject):
 
 
 class RuntimeOverhead(KubeModel):
-    """What a runtime needs for each pod."""
+    """The resources that a runtime needs for each pod."""
 
     pod_fixed: dict[str, AmountField] = Field(default_factory=dict)
 

@@ -24,7 +24,7 @@ class NodeAffinity(KubeModel):
 
     @property
     def preferred(self) -> tuple[PreferredSchedulingTerm, ...]:
-        """The wishes."""
+        """The preferred terms."""
         return self.preferred_during_scheduling_ignored_during_execution
 
 
@@ -63,7 +63,7 @@ class PodAffinity(KubeModel):
 
     @property
     def preferred(self) -> tuple[WeightedPodAffinityTerm, ...]:
-        """The wishes."""
+        """The preferred terms."""
         return self.preferred_during_scheduling_ignored_during_execution
 
 

@@ -13,7 +13,7 @@ EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim
 REVISION: Final = "deployment.kubernetes.io/revision"
 COMPLETION_INDEX: Final = "batch.kubernetes.io/job-completion-index"
 MIRROR: Final = "kubernetes.io/config.mirror"
-"""A pod that stands for a static pod of its kubelet's; the value is a hash of that pod."""
+"""Marks the mirror of a kubelet's static pod; the value is a hash of that pod."""
 SAFE_TO_EVICT: Final = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 SAFE_LOCAL_VOLUMES: Final = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"

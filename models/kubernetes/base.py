@@ -120,7 +120,7 @@ def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator
     Parameters
     ----------
     trim : callable
-        Returns of a raw value what its reader looks at.
+        Returns the part of a raw value that its parser reads.
     """
 
     def read(value: Any, handler: ValidatorFunctionWrapHandler, info: ValidationInfo) -> Any:
@@ -134,7 +134,7 @@ def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator
         found = kept.get(text)
         if found is None:
             found = handler(value)
-            if b"null" not in text:  # which may also stand for what is no JSON
+            if b"null" not in text:  # may also represent a non-JSON value
                 kept[text] = found
         return found
 
@@ -177,7 +177,7 @@ class KubeModel(BaseModel):
         return data
 
     def model_copy(self, *, update: Mapping[str, Any] | None = None, deep: bool = False) -> Self:
-        """Copy with changes, which are not validated; what was derived from old fields is dropped."""
+        """Copy with unvalidated changes, dropping values derived from the old fields."""
         if deep:
             copy = super().model_copy(update=update, deep=deep)
             for name in copy.__dict__.keys() - type(self).model_fields.keys():
@@ -204,7 +204,7 @@ class KubeModel(BaseModel):
         return made
 
 
-# A frozen model refuses assignments, and `object.__setattr__` looks each name up anew.
+# A frozen model rejects assignments, and `object.__setattr__` repeats the lookup for each name.
 _set_values = BaseModel.__dict__["__dict__"].__set__
 _set_told = BaseModel.__dict__["__pydantic_fields_set__"].__set__
 _set_extra = BaseModel.__dict__["__pydantic_extra__"].__set__

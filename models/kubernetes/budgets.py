@@ -30,7 +30,7 @@ class Scales:
     Parameters
     ----------
     deployments, replica_sets, stateful_sets, replication_controllers : iterable
-        The controllers of the input. A ReplicaSet stands for its Deployment where that is known.
+        The controllers of the input. A ReplicaSet counts as its Deployment, if that is known.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class Scales:
                     self._parents[item.kind, item.namespace, item.name] = parent
 
     def scale_of(self, pod: Pod) -> tuple[tuple[str, str, str], int] | None:
-        """Return the scaled controller of a pod and its number of replicas, or None where there is none."""
+        """Return the scaled controller of a pod and its number of replicas, or None if there is none."""
         key = _controller_key(pod)
         if key is None:
             return None
@@ -78,7 +78,7 @@ def fill_status(
     pods : iterable of Pod
         All pods of the input.
     scales : Scales
-        What the controllers of the input want.
+        The desired replica counts of the input's controllers.
     now : datetime
         The time of the round, for pods whose eviction is under way.
     """
@@ -130,9 +130,8 @@ def _with_status(
 def is_healthy(pod: Pod, disrupted: Mapping[str, datetime], now: datetime) -> bool:
     """Whether a pod counts as healthy for a budget.
 
-    It has the condition Ready, is not being deleted and is not about to be evicted. An input that was
-    written by hand may lack the condition: there a bound pod counts whose phase is Running or is left
-    out.
+    It has the condition Ready, is not being deleted and is not about to be evicted. Hand-written input may
+    lack the condition; a bound pod then counts if its phase is Running or unset.
     """
     if pod.is_terminating:
         return False

@@ -14,7 +14,7 @@ from .storage import PersistentVolumeClaim
 
 
 class Namespace(KubeObject):
-    """A namespace; its labels are what namespace selectors look at."""
+    """A namespace; namespace selectors match its labels."""
 
     namespaced: ClassVar[bool] = False
 
@@ -147,7 +147,7 @@ class PodConditionPattern(KubeModel):
 
 
 class PodFailureRule(KubeModel):
-    """What a Job does about a matching failed pod."""
+    """A Job's response to a matching failed pod."""
 
     action: str = "Count"
     on_exit_codes: ExitCodeRequirement | None = None

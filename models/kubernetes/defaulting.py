@@ -1,4 +1,4 @@
-"""What the API server fills in when a pod is created from its manifest.
+"""The defaults that the API server fills in when a pod is created from its manifest.
 
 A pod that comes from a real cluster has all of it already, and nothing changes.
 
@@ -23,7 +23,7 @@ def default_pod(pod: Pod) -> Pod:
     - a pod-level request missing beside pod-level limits is the containers' sum, else the limit (KEP-2837);
     - ports of a pod in the node's network are ports of the node;
     - `matchLabelKeys` and `mismatchLabelKeys` of affinity terms are merged into their selectors (KEP-3633); a
-      pod with a uid has been stored, and its selectors are what the API server left.
+      pod with a uid has been stored, and its selectors already include them.
     """
     spec = pod.spec
     change: dict[str, Any] = {}

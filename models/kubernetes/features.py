@@ -116,7 +116,7 @@ class FeatureGates:
         return name not in self.off
 
     def known_to(self, version: KubeVersion) -> FeatureGates:
-        """Return the gates of a release: what it does not know yet is off."""
+        """Return the gates of a release; gates that it does not have yet are off."""
         first = {**SINCE, **{name: OPT_IN_SINCE[name] for name in self.on}}
         later = {name for name, since in first.items() if since > version}
         return FeatureGates(self.off | later, self.unmodelled, version >= KubeVersion.V1_37, self.on)

@@ -71,7 +71,7 @@ def qualified_kind(item: KubeObject | KubeSchedulerConfiguration) -> str:
 
 
 def find_kind(kind: str, api_version: str) -> type[KubeObject] | type[KubeSchedulerConfiguration] | None:
-    """Return the class of a kind, or None where the kind, or its API group, is not one that is read.
+    """Return the class of a kind, or None if the kind, or its API group, is not one that is read.
 
     Other groups have kinds of the same names: Volcano's Job and PodGroup, Kueue's Workload.
     """

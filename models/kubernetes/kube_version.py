@@ -24,7 +24,7 @@ class KubeVersion(StrEnum):
     def parse(cls, text: str, *, option: str = "--kube-version") -> KubeVersion:
         """Read a release as people write it: ``1.36``, ``v1.36.2`` and ``v1.36.2-gke.100`` are the same.
 
-        `option` is where it was written, for what is wrong with it.
+        `option` names its source in error messages.
 
         Raises
         ------

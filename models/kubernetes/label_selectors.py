@@ -26,7 +26,7 @@ _DIGITS = 19
 
 
 def int64(text: str) -> int | None:
-    """Read what Go's strconv.ParseInt(text, 10, 64) accepts, else None."""
+    """Parse text as Go's strconv.ParseInt(text, 10, 64) does; None if it is invalid."""
     digits = text.lstrip("+-0") or "0"
     if not _INTEGER.fullmatch(text) or len(digits) > _DIGITS:
         return None
@@ -71,7 +71,7 @@ def requirement(key: str, operator: NodeOperator, values: tuple[str, ...] = ()) 
 
 @dataclass(frozen=True, slots=True)
 class CompiledSelector:
-    """A label selector ready to match: all requirements hold; none at all matches everything."""
+    """A label selector ready to match: all requirements must hold; an empty one matches everything."""
 
     requirements: tuple[Requirement, ...] = ()
 
@@ -148,7 +148,7 @@ class CompiledTerm:
 
 @dataclass(frozen=True, slots=True)
 class CompiledNodeSelector:
-    """A node selector ready to match: any term holds; no term at all matches no node."""
+    """A node selector ready to match: any term must hold; an empty one matches no node."""
 
     terms: tuple[CompiledTerm, ...] = ()
 
@@ -166,7 +166,7 @@ class NodeSelectorRequirement(KubeModel):
 
 
 def _label_condition_parses(item: NodeSelectorRequirement) -> bool:
-    """Tell what apimachinery's labels.NewRequirement accepts."""
+    """Whether apimachinery's labels.NewRequirement accepts the condition."""
     if item.operator in ("Exists", "DoesNotExist"):
         return not item.values
     if not all(_LABEL_VALUE.fullmatch(value) for value in item.values):
@@ -177,7 +177,7 @@ def _label_condition_parses(item: NodeSelectorRequirement) -> bool:
 
 
 def _field_condition_parses(item: NodeSelectorRequirement) -> bool:
-    """Tell what a condition on a node's fields may be: its name, in or not in one value."""
+    """Whether a node field condition is valid: the node's name, with In or NotIn and one value."""
     return item.key == "metadata.name" and item.operator in ("In", "NotIn") and len(item.values) == 1
 
 

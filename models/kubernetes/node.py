@@ -9,7 +9,7 @@ from .meta import Condition, KubeObject
 from .quantity import AmountField
 
 ZONE: Final = "topology.kubernetes.io/zone"
-"""The label that says where a node stands."""
+"""The label of a node's zone."""
 
 TaintEffect = Literal["NoSchedule", "PreferNoSchedule", "NoExecute"]
 
@@ -45,7 +45,7 @@ class NodeSystemInfo(KubeModel):
 
 
 class NodeStatus(KubeModel):
-    """What a node reports. `allocatable` is `capacity` where it is absent, as the API server sets it."""
+    """What a node reports. `allocatable` is `capacity` if it is absent, as the API server sets it."""
 
     capacity: dict[str, AmountField] = Field(default_factory=dict)
     allocatable: dict[str, AmountField] = Field(default_factory=dict)

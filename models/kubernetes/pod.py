@@ -49,7 +49,7 @@ class ResourceRequirements(KubeModel):
 
 
 class ContainerRestartRule(KubeModel):
-    """What a container's exit does beyond its restart policy (KEP-5307)."""
+    """An action on a container's exit that overrides its restart policy (KEP-5307)."""
 
     action: str = ""
 
@@ -90,7 +90,7 @@ def _read_of_containers() -> frozenset[str]:
 
 
 def _trim(containers: Any) -> Any:
-    """Leave out of raw containers what is not read: mounts have names of their own in every pod."""
+    """Drop unread fields from raw containers, since mount names differ in every pod."""
     if not isinstance(containers, list):
         return containers
     read = _read_of_containers()
@@ -201,7 +201,7 @@ class PodSpec(KubeModel):
 
 
 class ContainerStatus(KubeModel):
-    """What a container has been given, which in-place resize can change."""
+    """A container's allocated resources, which in-place resize can change."""
 
     name: str = ""
     ready: Bool = False
@@ -261,7 +261,7 @@ class Pod(KubeObject):
 
     @property
     def priority(self) -> int:
-        """The pod's priority; 0 where none is set."""
+        """The pod's priority; 0 if none is set."""
         return self.spec.priority or 0
 
     @property

@@ -1,10 +1,10 @@
 """Kubernetes quantities as exact fractions.
 
-A quantity is a decimal number and an optional suffix: a decimal one (`n u m k M G T P E`), a binary one
-(`Ki Mi Gi Ti Pi Ei`) or a decimal exponent (`e3`, `E-2`). Nothing here is a float: a number is a
-`fractions.Fraction` until it is rounded up to the unit in which it is compared. As upstream has it, what is
-finer than a billionth is rounded up (away from zero), and a binary spelling ends at 2**63 - 1. Amounts in
-lists of resources are rounded up to a thousandth, as they are stored.
+A quantity is a decimal number and an optional suffix: a decimal one (`n u m k M G T P E`), a binary one (`Ki
+Mi Gi Ti Pi Ei`) or a decimal exponent (`e3`, `E-2`). No floats are used: a number is a `fractions.Fraction`
+until it is rounded up to the unit in which it is compared. As upstream, fractions finer than a billionth are
+rounded up (away from zero), and a binary spelling is capped at 2**63 - 1. Amounts in resource lists are
+rounded up to a thousandth, as they are stored.
 
 Sources: k8s.io/apimachinery/pkg/api/resource/quantity.go; kubernetes pkg/apis/core/v1/defaults.go.
 """
@@ -40,7 +40,8 @@ _LARGEST_BINARY = Fraction(2**63 - 1)
 _MAX_EXPONENT = 400
 _MAX_LENGTH = 1000
 _ZERO = Fraction(0)
-# What Go's TrimSpace takes off a JSON text, in which tabs and line breaks can only stand escaped.
+# The characters that Go's TrimSpace strips from a JSON string, in which tabs and line breaks are always
+# escaped.
 _SPACES = (
     " \u0085\u00a0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a"
     "\u2028\u2029\u202f\u205f\u3000"
@@ -95,7 +96,7 @@ class SpelledFloat(float):
 def parse_quantity(value: object) -> Fraction:
     """Read a quantity exactly from its text or from a bare number.
 
-    A float is read by the spelling it had in the input where that is known, else by its shortest decimal one,
+    A float is read from its spelling in the input if that is known, or else from its shortest decimal form,
     so that 0.1 is one tenth.
 
     Raises

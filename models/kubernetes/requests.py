@@ -1,4 +1,4 @@
-"""What a pod asks of a node, in the scheduler's integer units.
+"""A pod's resource requests, in the scheduler's integer units.
 
 Amounts are integers: cpu in thousandths of a core, everything else in whole units. Each container's amount
 is rounded up to a thousandth when it is read (`AmountField`), as the API server stores it, so cpu is exact;
@@ -28,12 +28,12 @@ Amounts = dict[str, Fraction]
 MAX_AMOUNT = 2**63 - 1
 
 DEFAULT_REQUESTS: Mapping[str, Fraction] = {"cpu": Fraction(1, 10), "memory": Fraction(200 * 2**20)}
-"""What a container without a request counts for in scores: a tenth of a core and 200 MiB."""
+"""The requests that scores assume for a container without any: a tenth of a core and 200 MiB."""
 
 
 @lru_cache(maxsize=4096)
 def counted_resource(name: str) -> bool:
-    """Whether a resource takes part in scheduling: other names are ignored on pods and nodes alike."""
+    """Whether a resource affects scheduling; other names are ignored on both pods and nodes."""
     if "/" not in name:
         return name in ("cpu", "memory", "ephemeral-storage", "pods") or name.startswith(
             ("hugepages-", "attachable-volumes-")
@@ -126,7 +126,7 @@ def _with_defaults(
 
 
 def _running(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
-    """Return what a container of a pod on a node counts for: the largest of wanted, actual and allocated."""
+    """Return an assigned pod's container requests: the maximum of desired, actual and allocated."""
     statuses: dict[str, ContainerStatus] = {}
     for status in (*pod.status.container_statuses, *pod.status.init_container_statuses):
         if status.resources is not None:
@@ -182,18 +182,18 @@ def _requested(total: Amounts) -> dict[str, int]:
 
 
 def pod_requests(pod: Pod) -> dict[str, int]:
-    """Return what a pod that is to be placed asks for, by its spec alone."""
+    """Return the requests of a pending pod, from its spec alone."""
     return _requested(_total(pod, _spec, pod_level_requests(pod)))
 
 
 def running_pod_requests(pod: Pod, *, pod_level_resize: bool = True) -> dict[str, int]:
-    """Return what a pod on a node takes, with what in-place resize has given it (KEP-1287)."""
+    """Return the requests of an assigned pod, including in-place resize (KEP-1287)."""
     pod_level = _running_pod_level(pod) if pod_level_resize else pod_level_requests(pod)
     return _requested(_total(pod, _running(pod), pod_level))
 
 
 def held_requests(pod: Pod, gates: FeatureGates) -> dict[str, int]:
-    """Return what a running pod holds under the gates of a release (`FeatureGates.known_to`)."""
+    """Return a running pod's requests under the gates of a release (`FeatureGates.known_to`)."""
     if not gates.enabled("InPlacePodVerticalScaling"):
         return pod_requests(pod)
     resize = gates.enabled("InPlacePodLevelResourcesVerticalScaling")
@@ -227,7 +227,7 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
 
 
 def scoring_requests(pod: Pod) -> dict[str, int]:
-    """Return what a pod that is to be placed asks for in scores of NodeResourcesFit.
+    """Return the requests of a pending pod as NodeResourcesFit scores them.
 
     Each container without a request for cpu or memory counts for `DEFAULT_REQUESTS`. Upstream's scorer does
     not see pod-level requests; neither does this.
@@ -236,7 +236,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
 
 
 def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, int]:
-    """Return what a pod on a node takes in scores of NodeResourcesFit.
+    """Return the requests of an assigned pod as NodeResourcesFit scores them.
 
     Here pod-level requests count, and beside them a container gets a default only for a resource that neither
     the pod nor any of its containers requests.

@@ -95,7 +95,7 @@ class CounterSet(KubeModel):
 
 
 class DeviceCounterConsumption(KubeModel):
-    """What a device takes from a counter set while it is allocated."""
+    """The amounts that an allocated device consumes from a counter set."""
 
     counter_set: str
     counters: dict[str, Counter] = Field(default_factory=dict)
@@ -188,7 +188,7 @@ class CapacityRequirements(KubeModel):
 
 
 class _CountedRequest(KubeModel):
-    """What both forms of a request share: a count of 0 is an absent one."""
+    """The base of both forms of a request: a count of 0 means unset."""
 
     @model_validator(mode="before")
     @classmethod
@@ -235,7 +235,7 @@ class DeviceRequest(KubeModel):
 
 
 class DeviceConstraint(KubeModel):
-    """What the devices of some requests (none listed: of all) must have in common, or must differ in."""
+    """An attribute that the devices of some requests (all, if none is listed) must share or differ in."""
 
     requests: Texts = ()
     match_attribute: str | None = None
@@ -251,13 +251,13 @@ class DeviceClaim(KubeModel):
 
 
 class ResourceClaimSpec(KubeModel):
-    """What a claim asks for."""
+    """The devices that a claim requests."""
 
     devices: DeviceClaim = shared(DeviceClaim())
 
 
 class DeviceRequestAllocationResult(KubeModel):
-    """A device that serves a request; with shared capacity, its share and what is consumed of it."""
+    """A device that serves a request; with shared capacity, also its share and consumption."""
 
     request: str
     driver: str

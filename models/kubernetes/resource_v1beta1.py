@@ -18,8 +18,9 @@ def is_v1beta1(claim: Any) -> bool:
 def lower_flat_requests(spec: Any) -> Any:
     """Return a claim's raw spec with the flat fields of its requests below `exactly`.
 
-    `exactly` is unknown to v1beta1, and the flat fields are to all later versions; the API server drops what
-    a version does not know. Flat fields that are all zero, as it writes them beside alternatives, are none.
+    v1beta1 lacks `exactly`, and all later versions lack the flat fields; the API server drops fields that a
+    version does not define. Flat fields that are all zero, as it writes them next to alternatives, count as
+    unset.
     """
     devices = spec.get("devices") if isinstance(spec, dict) else None
     if not isinstance(devices, dict) or not isinstance(devices.get("requests"), list):

@@ -1,7 +1,7 @@
 """Priorities and groups of pods: PriorityClass, Workload, PodGroup, CompositePodGroup.
 
-Groups are read in every served version and in the proposals' early spellings, and are kept in one shape, that
-of v1beta1; `api_version` still tells which rules hold.
+Groups are read in every served version and in the proposals' early spellings, and are stored in the shape of
+v1beta1; `api_version` still determines which rules apply.
 
 Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5729, KEP-4664, KEP-6012.
 """
@@ -62,7 +62,7 @@ class TopologyConstraint(KubeModel):
 
 
 class SchedulingConstraints(KubeModel):
-    """Where the pods of a group may be, as a whole."""
+    """Constraints on the placement of a group as a whole."""
 
     topology: tuple[TopologyConstraint, ...] = Field(
         default=(), validation_alias=AliasChoices("topology", "topologyConstraints")
@@ -70,7 +70,7 @@ class SchedulingConstraints(KubeModel):
 
 
 class GroupSpec(KubeModel):
-    """What a PodGroup and the template of one have in common."""
+    """The fields shared by a PodGroup and its template."""
 
     scheduling_policy: SchedulingPolicy = Field(
         default=SchedulingPolicy(), validation_alias=AliasChoices("schedulingPolicy", "policy")
@@ -114,7 +114,7 @@ class CompositePodGroupTemplate(GroupSpec):
 
 
 class ControllerReference(KubeModel):
-    """The controller that a Workload stands for."""
+    """The controller that a Workload represents."""
 
     api_group: str = ""
     kind: str = ""

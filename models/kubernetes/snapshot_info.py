@@ -9,7 +9,7 @@ from .meta import KubeObject
 
 
 class SnapshotInfo(KubeObject):
-    """When a snapshot was taken (`metadata.creationTimestamp`, the API server's clock) and what it lacks.
+    """A snapshot's time (`metadata.creationTimestamp`, the API server's clock) and its omissions.
 
     Attributes
     ----------
@@ -26,7 +26,7 @@ class SnapshotInfo(KubeObject):
 
     @classmethod
     def raw(cls, taken: datetime, notes: Sequence[str] = (), server_version: str = "") -> dict[str, Any]:
-        """Return one as it stands in a file."""
+        """Return one as it is written in a file."""
         time = taken.astimezone(UTC).isoformat().replace("+00:00", "Z")
         name = "taken-" + "".join(letter if letter.isalnum() else "-" for letter in time.lower())
         info: dict[str, Any] = {

@@ -1,4 +1,4 @@
-"""Persistent storage: volumes, claims, classes, and what CSI drivers say about nodes."""
+"""Persistent storage: volumes, claims, classes, and CSI node information."""
 
 from typing import Any, ClassVar
 
@@ -50,7 +50,7 @@ _SOURCES = (
 
 
 class PersistentVolumeSpec(InTreeSources):
-    """What a volume offers, and where; `sources` are the fields that say what is behind it."""
+    """A volume's capacity and reachability; `sources` names the fields that define its backend."""
 
     capacity: dict[str, AmountField] = Field(default_factory=dict)
     access_modes: Texts = ()
@@ -166,7 +166,7 @@ class CSINode(KubeObject):
 
 
 class CSIDriverSpec(KubeModel):
-    """What a driver can do."""
+    """The capabilities of a driver."""
 
     attach_required: Bool = True
     storage_capacity: Bool = False

@@ -1,7 +1,7 @@
 """Fields of the Kubernetes API that kubestow has no use for, by the part of an object that may hold them.
 
-With the fields of the models they are all that an API server of Kubernetes 1.26 to 1.37 can store there, so
-that what is left over is a misspelling.
+Together with the models' fields, they are all that an API server of Kubernetes 1.26 to 1.37 can store there,
+so any other field is a misspelling.
 
 Source: the served OpenAPI documents of these releases; k8s.io/kube-scheduler/config/v1 for the configuration.
 """

@@ -18,7 +18,7 @@ class VolumeResources(KubeModel):
 
 
 class PersistentVolumeClaimSpec(KubeModel):
-    """What a claim asks for; also the template of an ephemeral volume's claim."""
+    """A claim's requirements; also the template of an ephemeral volume's claim."""
 
     access_modes: Texts = ()
     selector: LabelSelector | None = None
@@ -175,7 +175,7 @@ VOLUME_SOURCES = frozenset(
 class Volume(InTreeSources):
     """A named volume; every source that no plugin looks at leaves all fields None.
 
-    `sources` names the sources where there are several, those that no plugin looks at among them.
+    If there are several sources, `sources` names them all, including those that no plugin reads.
     """
 
     name: str

@@ -18,13 +18,13 @@ def is_daemon(pod: Pod) -> bool:
 
 
 def is_mirror(pod: Pod) -> bool:
-    """Whether a pod stands for a static pod of its node."""
+    """Whether a pod mirrors a static pod of its node."""
     owner = pod.metadata.controller
     return MIRROR in pod.metadata.annotations or (owner is not None and owner.kind == "Node")
 
 
 def node_meant(pod: Pod) -> str:
-    """Return the node that a daemon is on, or meant for; empty where it does not say."""
+    """Return the node that a daemon is on, or is intended for; empty if unspecified."""
     if pod.spec.node_name:
         return pod.spec.node_name
     affinity = pod.spec.affinity

@@ -29,7 +29,7 @@ def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gaine
 
 
 def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
-    """Return what a budget allows once it has `gained` more healthy pods than its status counts."""
+    """Return a budget's allowance once it has `gained` more healthy pods than its status counts."""
     status = budget.status
     if not (status.expected_pods or status.desired_healthy):  # without counts, a deficit is unknown
         gained = min(gained, 0)

@@ -1,4 +1,4 @@
-"""Infer what admission webhooks add to a pod, by comparing an existing pod with its template."""
+"""Infer the additions of admission webhooks, by comparing an existing pod with its template."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _UNSET: Final = PodSpec()
 
 
 def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
-    """Add to a new pod what `sibling` has beyond `base`, the template that it was created from."""
+    """Apply to a new pod the differences between `sibling` and its template `base`."""
     spec, seen = pod.spec, sibling.spec
     fields = {
         name: getattr(seen, name)
@@ -41,7 +41,7 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
         ),
         node_selector=selector | spec.node_selector,
         tolerations=(*spec.tolerations, *tolerations),
-        # Whoever lifted the sibling's gates will lift them again.
+        # The controller that removed the sibling's gates will remove them again.
         scheduling_gates=tuple(
             gate
             for gate in spec.scheduling_gates

@@ -30,7 +30,7 @@ _OF_BOUND: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
 
 
 def without_pods(snapshot: Snapshot, gone: Collection[str], again: Collection[str]) -> Snapshot:
-    """Return a snapshot whose pods in `gone` (keys) have left and those in `again` are pending anew."""
+    """Return a snapshot in which the pods in `gone` (keys) have left and those in `again` are pending."""
     if not gone and not again:
         return snapshot
     leaving = {pod.key: pod for pod in snapshot.pods if pod.key in gone or pod.key in again}
@@ -78,7 +78,7 @@ def not_replaced(
 
 
 def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
-    """Return what becomes of a pod that leaves: made again, lost, or gone without loss."""
+    """Return the fate of a pod that leaves: recreated, lost, or gone without loss."""
     owner = pod.metadata.controller
     # Only a StatefulSet waits until a pod is gone before it makes the next one.
     replaced = pod.is_terminating and (owner is None or owner.kind != "StatefulSet")
@@ -88,11 +88,11 @@ def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
 
 
 _Owners = dict[tuple[str, str, str], bool]
-"""Namespace, name and uid of a pod that leaves: whether it is made again."""
+"""Whether each departing pod is recreated, by namespace, name and uid."""
 
 
 def _owner(item: KubeObject, owners: _Owners) -> bool | None:
-    """Return whether the pod that an object was made for is made again; None where it does not leave."""
+    """Return whether the pod that owns an object is recreated; None if it does not leave."""
     owner = item.metadata.controller
     if owner is None or owner.kind != "Pod":
         return None

@@ -72,7 +72,7 @@ class Owners:
         self._by_key = {(item.kind, item.key): item for item in workloads}
 
     def of(self, item: KubeObject) -> PodOwner | None:
-        """Return an object's controller, if it is known; a Deployment stands in for a missing ReplicaSet."""
+        """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
         reference, owner = item.metadata.controller, self._by_key.get(owner_key(item))
         if reference and owner is None and reference.kind == "ReplicaSet":  # named DEPLOYMENT-HASH
             suffix = "-" + item.metadata.labels.get("pod-template-hash", "")

@@ -106,7 +106,7 @@ class PodFactory:
         return found
 
     def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
-        """Apply LimitRange defaults, what webhooks added to a sibling, and the RuntimeClass."""
+        """Apply LimitRange defaults, the webhook additions seen on a sibling, and the RuntimeClass."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
         if sibling is None and (owner := self.owners.of(pod)):
             sibling = self._siblings.get((owner.kind, owner.key)) or self._siblings.get(owner_key(owner))
@@ -184,7 +184,7 @@ class PodFactory:
     ) -> list[KubeObject]:
         """Return a pod and the objects created or updated with it.
 
-        If a ResourceClaimTemplate is not in the input, the claim of the `old` pod stands in for it.
+        If a ResourceClaimTemplate is not in the input, the claim of the `old` pod is used instead.
         """
         pod, volumes = with_volume_claims(pod, owner)
         objects: list[KubeObject] = [claim for claim in volumes if claim.key not in self._volumes]

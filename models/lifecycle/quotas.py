@@ -29,7 +29,8 @@ _COMPUTE: Final = ("cpu", "memory")
 class QuotaLimit(NamedTuple):
     """A quota's resource that cannot take all replacements, in whole units.
 
-    `growth` is what each larger replacement adds. `free` includes what all smaller replacements release.
+    `growth` is the increase from each larger replacement. `free` includes the amounts that all smaller
+    replacements release.
     """
 
     quota: str
@@ -157,7 +158,7 @@ def _pod_usage(pod: Pod) -> Iterator[tuple[str, Fraction | int]]:
 
 
 def _unstated(pod: Pod) -> Iterator[str]:
-    """Yield the quota keys for CPU and memory that some container leaves out."""
+    """Yield the quota keys for CPU and memory that some container omits."""
     containers = () if pod.spec.resources else (*pod.spec.containers, *pod.spec.init_containers)
     for container, name in product(containers, _COMPUTE):
         if name not in container.resources.requests:

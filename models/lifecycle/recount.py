@@ -16,7 +16,7 @@ from ..snapshot import Snapshot
 
 
 def counted_anew(before: Snapshot, after: Snapshot) -> Snapshot:
-    """Return the later snapshot with budgets that the change between the two touches counted anew."""
+    """Return the later snapshot, with the budgets affected by the change recomputed."""
     if _counts_alike(before, after):
         return after
     known = {budget.key: budget for budget in before.pod_disruption_budgets}
@@ -46,7 +46,7 @@ _WORKLOADS: Final = ("deployments", "replica_sets", "stateful_sets", "replicatio
 
 
 def _counts_as(one: Pod, other: Pod) -> bool:
-    """Whether a pod counts as another one does: what it asks for is of no matter."""
+    """Whether a pod counts for budgets as another does; requests are irrelevant."""
     return one is other or (
         one.metadata == other.metadata
         and one.status == other.status

@@ -6,7 +6,7 @@ from ..kubernetes.pod import Pod, PodStatus
 
 
 def made_again(pod: Pod, now: datetime) -> Pod:
-    """Return a pod as its controller makes it once more: pending, without a node."""
+    """Return a pod as its controller recreates it: pending, without a node."""
     meta = pod.metadata.model_copy(update={"creation_timestamp": now, "deletion_timestamp": None})
     claims = pod.status.resource_claim_statuses
     return pod.model_copy(

@@ -17,6 +17,6 @@ def who_goes_first(pod: Pod) -> tuple[bool, bool, float]:
 
 
 def ordinal_of(pod: Pod) -> int:
-    """Return the number of a StatefulSet's pod; -1 where its name has none."""
+    """Return the number of a StatefulSet's pod; -1 if its name has none."""
     last = pod.name.rpartition("-")[2]
     return int(last) if last.isdecimal() else -1

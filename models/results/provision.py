@@ -1,4 +1,4 @@
-"""The document of `kubestow provision`: a purchase, its bound, and what heuristics would buy."""
+"""The document of `kubestow provision`: a purchase, its bound, and the heuristics' purchases."""
 
 from __future__ import annotations
 

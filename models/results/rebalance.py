@@ -1,4 +1,4 @@
-"""The document of `kubestow rebalance`: which running pods move where, what that gains, and its proof."""
+"""The document of `kubestow rebalance`: the moves of running pods, their gain, and its proof."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ..plan_model import PlanModel
 from .execution import MoveAnswer
 
 MoveGoal = Literal["admit", "free-nodes", "cheapest", "spread", "pack"]
-"""What moves are for (docs/rebalance.md)."""
+"""The goal of the moves (docs/rebalance.md)."""
 
 GOALS: tuple[MoveGoal, ...] = ("admit", "free-nodes", "cheapest", "spread", "pack")
 

@@ -8,7 +8,7 @@ from ..plan import Sense
 from ..plan_model import DocumentModel, PlanModel
 
 Verdict = Literal["contradiction", "worse", "incomplete", "better", "tighter", "equal"]
-"""What a scheduler's vector is beside the best known one.
+"""How a scheduler's objective vector compares with the best known one.
 
 A contradiction is a value beyond a bound, one of them stored and the other one new, or a value of greedy's
 beyond a bound on any plan. Of an incomplete one not the same tiers are known as there are now, and it is no
@@ -16,10 +16,10 @@ worse in those that come before. `tighter` is equal with a better bound.
 """
 
 State = Literal["compared", "new", "changed", "missing", "failed", "dropped"]
-"""What can be said of an instance.
+"""The state of an instance.
 
-Nothing is known of a new one; of a changed one only what it was before; a missing one has no file; a dropped
-one is known and no longer in the suite.
+A new instance has no known values, a changed one has only outdated values, a missing one has no file, and a
+dropped one has values but is no longer in the suite.
 """
 
 HOLDS: Final = ("better", "tighter", "equal")

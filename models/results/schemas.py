@@ -74,7 +74,7 @@ def schema(name: str) -> dict[str, Any]:
     Raises
     ------
     KeyError
-        Where no document has this name (`DOCUMENTS`).
+        If no document has this name (`DOCUMENTS`).
     """
     document = DOCUMENTS[name]
     found = document.model.model_json_schema(by_alias=True)

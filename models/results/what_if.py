@@ -1,4 +1,4 @@
-"""The document of `kubestow what-if`: a round before changes, and after each set of them."""
+"""The document of `kubestow what-if`: a round before any change, and after each set of changes."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from ..plan import Plan, Sense
 from ..plan_model import DocumentModel, PlanModel
 
 Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues", "lost", "removed"]
-"""What changes mean for a pod: it starts; it waits, or is to be placed again in vain; it is on another node;
-it runs and is evicted only after them, or only before; it is new and starts, or waits; it is lost with its
-node; or it goes without loss."""
+"""The effect of changes on a pod.
+
+It starts; it stays pending, or is recreated and cannot be placed; it is on another node; it runs and is
+evicted only after them, or only before; it is new and starts, or stays pending; it is lost with its node; or
+it goes without loss.
+"""
 
 
 class TierValue(PlanModel):

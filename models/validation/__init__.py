@@ -88,7 +88,7 @@ def faults(item: KubeObject | KubeSchedulerConfiguration) -> Faults:
 
 
 def title(item: KubeObject | KubeSchedulerConfiguration) -> str:
-    """Return what an object is called in messages: its kind and key."""
+    """Return an object's name for messages: its kind and key."""
     return f"{item.kind} {item.key}" if isinstance(item, KubeObject) else item.kind
 
 

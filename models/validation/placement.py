@@ -1,4 +1,4 @@
-"""Where a pod may go: tolerations, spreading, affinities.
+"""Placement rules of a pod: tolerations, topology spread, affinities.
 
 Source: kubernetes pkg/apis/core/validation (ValidateTolerations, validateTopologySpreadConstraints,
 validateAffinity); KEP-3022 for minDomains, KEP-3990 for fallbackCriteria.

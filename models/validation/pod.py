@@ -3,7 +3,7 @@
 Required by the API server but not here: that a port of the node is named once in a pod, and that it equals
 the container's port in the node's network. The scheduler has an answer in both cases.
 
-Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and what it calls).
+Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 """
 
 from collections.abc import Collection, Sequence

@@ -74,7 +74,7 @@ def _words(error: ErrorDetails) -> str:
 
 
 def first_fault(invalid: ValidationError) -> tuple[str, str]:
-    """Return the path of the first field that is wrong, and what is wrong with it."""
+    """Return the path of the first invalid field, and its problem."""
     error = invalid.errors(include_url=False)[0]
     return _path(error["loc"]), _words(error)
 
@@ -86,7 +86,7 @@ _DEVICE = re.compile(r"(\.devices\[\d+\])\.(?!name\b)")
 def respell(item: AnyObject, field: str) -> str:
     """Return a field's path as the object's own version spells it.
 
-    Objects are kept in one shape for all versions; an error is to name what stands in the file.
+    Objects are stored in one shape for all versions, but an error must name the field in the file.
     """
     version = item.api_version.rpartition("/")[2]
     return _respell(item.kind, version, field)
@@ -108,7 +108,7 @@ def read(model: type[T], raw: Mapping[str, Any], file: str, kept: Kept | None = 
     Parameters
     ----------
     kept : dict, optional
-        What the reading of other objects has made, of which this one takes what is equal.
+        Values parsed from other objects, which are reused for equal values in this one.
 
     Raises
     ------

@@ -16,7 +16,7 @@ from .faults import Fault, Faults, below, not_negative
 
 
 def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
-    """Find amounts that are negative, or that split what comes in whole pieces."""
+    """Find amounts that are negative, or fractional for an indivisible resource."""
     yield from not_negative(amounts, path)
     for name, quantity in amounts.items():
         if quantity.denominator != 1 and (name == "pods" or extended_resource(name)):

@@ -1,6 +1,6 @@
 """Priority classes, workloads and pod groups.
 
-What holds between objects (a parent that is missing, a circle of parents) is no fault of an object: see
+Relations between objects (a missing parent, a cycle of parents) are not faults of one object: see
 `framework.rules.hierarchy`.
 
 Sources: kubernetes pkg/apis/scheduling/validation; KEP-4671, KEP-5732, KEP-5729, KEP-4664, KEP-6012.

@@ -1,4 +1,4 @@
-"""Persistent volumes, claims, classes, and what CSI drivers report.
+"""Persistent volumes, claims, classes and CSI objects.
 
 Source: kubernetes pkg/apis/core/validation and pkg/apis/storage/validation.
 """
@@ -27,7 +27,7 @@ def _access_mode_faults(modes: tuple[str, ...], path: str) -> Faults:
 
 
 def claim_spec_faults(spec: PersistentVolumeClaimSpec, path: str) -> Faults:
-    """Find faults of what a claim asks for."""
+    """Find faults of a claim's spec."""
     yield from _access_mode_faults(spec.access_modes, f"{path}.accessModes")
     if "storage" not in spec.resources.requests:
         yield Fault(f"{path}.resources.requests.storage", "required")
@@ -71,7 +71,7 @@ def storage_class_faults(item: StorageClass) -> Faults:
 
 
 def csi_node_faults(item: CSINode) -> Faults:
-    """Find faults of what drivers say about a node."""
+    """Find faults of a CSINode."""
     for index, driver in enumerate(item.spec.drivers):
         yield from required_text(driver.name, f"spec.drivers[{index}].name")
         if driver.allocatable is not None:

@@ -1,1 +1,1 @@
-"""A plan as what an API server is asked for: requests in order, as documents or a script."""
+"""A plan as an ordered list of API requests, written as documents or a script."""

@@ -1,7 +1,7 @@
 """Devices: the status of resource claims, written before the pod that needs them is bound.
 
 Source: kube-scheduler plugins/dynamicresources (bindClaim, PostFilter); pkg/controller/resourceclaim, which
-frees what nobody needs any more.
+frees unused claims.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class Claims:
     def _made(
         self, number: int, claim: TouchedClaim, reservation: Reservation, pod: TouchedPod
     ) -> Iterator[Request]:
-        """Make the claim for a pod's extended resources, and tell the pod of it (KEP-5004)."""
+        """Create the claim for a pod's extended resources, and record it in the pod (KEP-5004)."""
         owner = Place.of("pods", pod.pod)
         name = generated_name(f"{owner.name}-extended-resources-", zlib.crc32(pod.uid.encode()))
         place = Place(claim.api_version, "resourceclaims", owner.namespace, name)

@@ -21,7 +21,7 @@ def deferred_pods(plan: Plan) -> set[str]:
 
 
 def deferral(pods: Collection[str]) -> str:
-    """Describe what happens to deferred pods."""
+    """Describe the handling of deferred pods."""
     return f"leave {listed(sorted(pods))} pending until Kueue or Volcano admits the job, if quota allows"
 
 

@@ -1,4 +1,4 @@
-"""Add to a move answer what it takes to apply it: the pods' identities, node states, and steering."""
+"""Add the data needed to apply a move answer: the pods' identities, node states, and steering."""
 
 from __future__ import annotations
 

@@ -90,8 +90,8 @@ def _policy(workloads: Sequence[str]) -> dict[str, Any]:
 def _probe(workload: str) -> dict[str, Any]:
     """Return a pod whose dry run shows whether the policy is in effect.
 
-    A gate makes a pod with a nodeName invalid. Validation precedes quotas and Pod Security admission, so
-    that error appears whatever they would say about the pod.
+    A gate makes a pod with a nodeName invalid. Validation precedes quotas and Pod Security admission, so that
+    error appears even if they would reject the pod.
     """
     _, kind, name = workload.split("/", 2)
     owner = {"apiVersion": "apps/v1", "kind": kind, "name": name, "uid": "kubestow-probe"}

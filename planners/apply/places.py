@@ -1,4 +1,4 @@
-"""Where objects are in the API: the path of each, and what kubectl calls it."""
+"""The API path and the kubectl name of each object."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class Place:
     api_version, resource : str
         `v1` or `group/version`, and the plural, such as `pods`.
     namespace, name : str
-        `namespace` is empty for what belongs to the whole cluster.
+        `namespace` is empty for a cluster-scoped object.
     """
 
     api_version: str
@@ -25,7 +25,7 @@ class Place:
 
     @classmethod
     def of(cls, resource: str, key: str, api_version: str = "v1") -> Place:
-        """Return the place of what kubestow calls `namespace/name`, or `name` where it has no namespace."""
+        """Return the place of the object with key `namespace/name`, or `name` if it is cluster-scoped."""
         namespace, _, name = key.rpartition("/")
         return cls(api_version, resource, namespace, name)
 
@@ -43,7 +43,7 @@ class Place:
 
     @property
     def argument(self) -> str:
-        """What kubectl takes for the object: `pods/NAME`, with version and group where there is a group."""
+        """The kubectl argument for the object: `pods/NAME`, with version and group if it has a group."""
         group, slash, version = self.api_version.partition("/")
         kind = f"{self.resource}.{version}.{group}" if slash else self.resource
         return f"{kind}/{self.name}"

@@ -1,4 +1,4 @@
-"""Read the plan that is to be carried out, and refuse one that cannot be."""
+"""Read the plan to apply, and reject one that cannot be applied."""
 
 from __future__ import annotations
 
@@ -71,12 +71,12 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
 
 
 def refuse(file: str, plan: Plan) -> None:
-    """Refuse a plan that may not or cannot be carried out.
+    """Reject a plan that may not or cannot be applied.
 
     Raises
     ------
     InputError
-        Naming the plan as `file`, and what is wrong with it.
+        Naming the plan as `file`, and its problem.
     """
     if not plan.stats.verified:
         raise InputError(file, "", "stats.verified", "is false: only a plan that was replayed can be applied")
@@ -149,7 +149,7 @@ def refuse_text(file: str, subject: str, *texts: str) -> None:
 
 
 def _unknown(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]:
-    """Yield field, kind and key of what is spoken of and not described."""
+    """Yield the field, kind and key of each object that is referenced but not described."""
     pods = {pod.pod for pod in objects.pods}
     claims = {claim.claim for claim in objects.claims}
     volume_claims = {claim.claim for claim in objects.volume_claims}
@@ -172,7 +172,7 @@ def _unknown(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, str]]
 
 
 def _named(plan: Plan, objects: PlanObjects) -> Iterator[tuple[str, str, Any]]:
-    """Yield kind, key and uid of all that is named; the uid is None where none is needed."""
+    """Yield the kind, key and uid of each named object; the uid is None if it is not needed."""
     for pod in objects.pods:
         yield "Pod", pod.pod, pod.uid
         for reservation in pod.reservations:

@@ -17,7 +17,7 @@ TOO_MANY_REQUESTS = 429
 
 
 class Wait(BaseModel):
-    """What is waited for, by asking for the object at the request's path again and again."""
+    """A condition to wait for, by polling the object at the request's path."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -31,11 +31,11 @@ class Request(BaseModel):
     Attributes
     ----------
     step : int or None
-        The step of the plan (from 0) that it carries out; None for what comes before all of them.
+        The step of the plan (from 0) that it applies; None for requests that precede all steps.
     action : str
-        What it does, in a word.
+        A one-word description.
     about : str
-        What it does, in a line.
+        A one-line description.
     verb : str
         The API's verb.
     path : str
@@ -45,7 +45,7 @@ class Request(BaseModel):
         For `get`: fields that the object has to have, a null being the lack of one; else the plan no longer
         fits the cluster.
     may_refuse : bool
-        Whether the answer 429 is what the plan expects.
+        Whether the plan expects the response 429.
     if_refused : bool
         Whether the request is only made where the last eviction was answered 429.
     wait : Wait or None
@@ -73,7 +73,7 @@ class Request(BaseModel):
     subresource: str = Field(default="", exclude=True)
 
     def document(self) -> Mapping[str, Any]:
-        """Return the request as a JSON value; what does not apply is left out, but for body and wait."""
+        """Return the request as a JSON value, omitting unused fields except body and wait."""
         found: dict[str, Any] = {"step": self.step, "action": self.action, "about": self.about}
         found |= {"verb": self.verb, "path": self.path}
         if self.content_type is not None:

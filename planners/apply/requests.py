@@ -1,4 +1,4 @@
-"""From a plan to what an API server is asked, in the order of the plan's steps (docs/apply.md).
+"""From a plan to API requests, in the order of the plan's steps (docs/apply.md).
 
 Every request names the object by its uid, so that nothing happens to another one of the same name.
 
@@ -28,7 +28,7 @@ _PODS = "pods"
 
 
 def requests_of(plan: Plan) -> list[Request]:
-    """Return what carries a plan out: checks first, then its steps.
+    """Return the requests that apply a plan: checks first, then its steps.
 
     Parameters
     ----------
@@ -113,7 +113,7 @@ class _Applied:
         yield status_patched(number, "nominate", words, place, uid, {"nominatedNodeName": node})
 
     def _evicted(self, number: int, pod: TouchedPod) -> Iterator[Request]:
-        """Ask the eviction API; where it refuses as the plan says, delete the pod as preemption does.
+        """Call the eviction API; if it refuses as the plan predicts, delete the pod as preemption does.
 
         The eviction API answers 500 for a pod of several budgets, so it is not asked for those.
         """

@@ -1,6 +1,6 @@
 """A plan as a shell script for kubectl. It only looks, unless it is run with APPLY=1.
 
-POSIX sh; every text of the plan stands between quotes that `shlex` puts, so no name can be a command.
+The script is POSIX sh. Every string of the plan is quoted with `shlex`, so no name can become a command.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
     Parameters
     ----------
     name : str
-        What the plan is of.
+        The name of the plan's instance.
     requests : sequence of Request
     """
     if any(request.precondition for request in requests):

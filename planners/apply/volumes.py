@@ -1,4 +1,4 @@
-"""Volumes: what is written before a pod with claims is bound, and the wait until they have their volumes.
+"""Volume requests: the updates before a pod with claims is bound, and the wait for its volumes.
 
 Source: kube-scheduler plugins/volumebinding/binder.go (BindPodVolumes), component-helpers
 storage/volume/pv_helpers.go (GetBindVolumeToClaim).
@@ -30,7 +30,7 @@ def volumes_bound(number: int, claims: tuple[TouchedVolumeClaim, ...]) -> Iterat
 
 
 def _reserved(number: int, claim: TouchedVolumeClaim) -> Request:
-    """Reserve a volume for a claim, if nobody else has it by now."""
+    """Reserve a volume for a claim, unless another claim has taken it."""
     assert claim.volume is not None
     place, owner = (
         Place.of("persistentvolumes", claim.volume),

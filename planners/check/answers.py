@@ -2,9 +2,9 @@
 
 - Each rule of the core is one of the input, as it was written.
 - Without it the pod has a place: the steps are replayed in the round in which it is lifted.
-- The sums, where the proof is one, are added up once more (`recount`).
-- A proof by the solver is searched once more, step by step, where the round is small (`exhaustive`), else it
-  is solved once more by a model that shares nothing with the first one (`booleans`).
+- The sums of a counting proof are recomputed (`recount`).
+- A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`); otherwise the round
+  is solved again with a model that shares nothing with the first one (`booleans`).
 - A pod that has a place, at a cost or not, has one: the steps are replayed.
 """
 
@@ -44,7 +44,7 @@ _UNREAD_OF_TIER = ("bestBound", "withBound", "proven", "certain")
 
 
 class Finding(NamedTuple):
-    """One claim and what came of its check: `holds` is None where it was not checked."""
+    """One claim and the result of its check; `holds` is None if it was not checked."""
 
     claim: str
     holds: bool | None
@@ -61,7 +61,7 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
     Raises
     ------
     KubestowError
-        Where the document is no such answer, or speaks of a pod that the input does not have.
+        If the document is not such an answer, or names a pod that the input does not have.
     """
     require_answer(document)
     try:
@@ -143,7 +143,7 @@ def _as_told(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
 
 
 def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
-    """Check that a plan places the pods, and what it is said to cost, as far as both plans are given."""
+    """Check that a plan places the pods, and check its stated cost if both plans are given."""
     claim = f"{subject.name} can be placed"
     yield (found := _replayed(claim, asked, document["evidence"]))
     if not found.holds:
@@ -197,7 +197,7 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
 
 
 def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
-    """Return what is wrong with steps; they have to place a pod that is asked about, where any is."""
+    """Return the fault in the steps, which must place one of the pods in question, if there are any."""
     outcome = _outcome(cluster, evidence)
     if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(written(outcome.allocations)):
         return "allocations do not match the input's devices or the steps"
@@ -211,7 +211,7 @@ def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
 
 
 def _fault_of_summary(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, Any]) -> str:
-    """Compare who is said to be placed and evicted, where that is said, with the steps."""
+    """Compare the reported placements and evictions, if present, with the steps."""
     pods = cluster.pods
     placed = {pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
     if evidence.get("placed", placed) != placed:
@@ -229,7 +229,7 @@ def _impossible(
     core: list[Reason],
     document: Mapping[str, Any],
 ) -> Iterator[Finding]:
-    """Check that no plan places the pods while the core stands, in one of the ways that there are."""
+    """Check, by one of the available methods, that no plan places the pods while the core applies."""
     claim = "no plan places it while all of them apply"
     proof = document["proof"]
     if proof["kind"] == "counting":

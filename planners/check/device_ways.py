@@ -1,8 +1,8 @@
 """Every way in which the claims of a pod could get devices on a node, for the search of a tiny round.
 
-Devices are read from the objects as served, and an allocation counts where `framework.dra.checker` finds no
-fault in it: which of them the allocator would choose plays no part. Looked at are claims of one pod each that
-ask for exact numbers of whole devices, while no claim can be freed.
+Devices are read from the objects as served. An allocation counts if `framework.dra.checker` finds no fault in
+it, whichever one the allocator would choose. This covers only unshared claims for exact numbers of whole
+devices, when no claim can be freed.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ class DeviceWays:
         return free and len(named) == len(set(named)) and all(self._is_exact(key) for key in named)
 
     def of(self, state: State, pod: int, node: int) -> Iterator[dict[str, Allocation]]:
-        """Yield what the claims of a pod could get on a node now; nothing, once, for a pod without any.
+        """Yield the possible allocations of a pod's claims on a node; one empty one if it has no claims.
 
         Raises
         ------
@@ -105,7 +105,7 @@ class DeviceWays:
         )
 
     def _of_claim(self, claim: api.DeviceClaim, node: int) -> Iterator[Allocation]:
-        """Yield what a claim could have of the devices that its selectors take, whoever else has them."""
+        """Yield a claim's possible allocations among its selected devices, ignoring other holders."""
         assert self._index is not None
         device_of = {device.id: device for device in self._index.inventory.devices}
         there = self._checker.devices.reached(self._cluster.snapshot.nodes[node])

@@ -43,12 +43,12 @@ def instance_of(document: Mapping[str, Any]) -> str | None:
 
 
 def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
-    """Check what a document of `solve`, `compare`, `explain --why`, `drain` or `rebalance` claims.
+    """Check the claims in a document of `solve`, `compare`, `explain --why`, `drain` or `rebalance`.
 
     Raises
     ------
     KubestowError
-        Where it is none of these.
+        If it is none of these.
     """
     if "answer" in document:
         return check_answer(_limited_answer(snapshot, document), document)

@@ -1,8 +1,8 @@
 """Whether any admissible plan places a pod, by trying every step after every other.
 
-It stands on the filters and on the rules of a plan (`solver.plans.replay`), and shares nothing with the
-models. Pods of one class are interchangeable, so a situation is how many of each class are where, and what
-has become of each running pod that could give way.
+It relies on the filters and the rules of a plan (`solver.plans.replay`), and shares nothing with the models.
+Pods of one class are interchangeable, so a state consists of each class's count on each node and the status
+of each evictable running pod.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ MOST_TRIALS = 10_000
 
 
 def places_any(cluster: Cluster) -> bool | None:
-    """Whether an admissible plan places a pod of `Snapshot.asked`; None where the round is too large.
+    """Whether an admissible plan places a pod of `Snapshot.asked`; None if the round is too large.
 
     Which devices a claim gets is a step's choice; claims that `device_ways` does not look at, and resources
     that devices serve, are not searched.
@@ -75,7 +75,7 @@ class _Search:
             self.classes.setdefault((i in self.asked, pods[i].cls), []).append(i)
 
     def visit(self, state: State, moves: tuple[Move, ...], given: _Given) -> bool:
-        """Look at a situation and at all that follow from it."""
+        """Visit a state and all its successors."""
         key = (self._situation(moves), tuple(sorted((claim, _ids(had)) for claim, had in given.items())))
         if key in self.seen:
             return False
@@ -121,7 +121,7 @@ class _Search:
         return self.visit(after, (*steps, Leave(v)), given)
 
     def _situation(self, moves: tuple[Move, ...]) -> tuple[object, ...]:
-        """Return what later steps depend on: where newcomers are, what is marked or gone, and for which."""
+        """Return the state that later steps depend on: new placements, and victims with their preemptors."""
         placed = bound_nodes(moves)
         where = tuple(
             tuple(sorted(placed[i] for i in members if i in placed)) for members in self.classes.values()

@@ -1,7 +1,7 @@
 """Checks of documents about moves: a drain's and a rebalancing's steps, replayed.
 
-Which pods may move is a matter of options that the documents do not have: whoever an option could let move
-may here, but for those that a document says stay.
+The documents do not record the options that decide which pods may move. So any pod that some option could
+make movable may move here, unless the document says that it stays.
 """
 
 from __future__ import annotations
@@ -147,7 +147,7 @@ def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
 
 
 def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
-    """Replay one set of moves, and compare what is said of them with the steps."""
+    """Replay one set of moves, and compare their summary with the steps."""
     numbered = moving_of(snapshot, plan.steps)
     cluster = numbered.cluster
     try:
@@ -173,7 +173,7 @@ def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: s
 
 
 def _nobody_moves(staying: Iterable[str], moved: Iterable[str], name: str = "") -> Finding:
-    """Compare who is said to stay with who moves."""
+    """Check that no pod reported as staying moves."""
     claim = "pods listed as staying do not move"
     both = sorted({*staying} & {*moved})
     how = f"{both[0]} does both" if both else "compared with the steps"

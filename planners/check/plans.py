@@ -46,7 +46,7 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
 def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     """Judge a plan that says of itself that it is not admissible; others are judged by their replay.
 
-    Of the optimal ones only greedy's own outcome may be so, where it beats every admissible plan that was
+    Among optimal plans, this is allowed only for greedy's own outcome, if it beats every admissible plan
     found: a plan is never worse than greedy's.
     """
     if plan.stats.admissible:
@@ -110,7 +110,7 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
 
 
 def _is_shown(tier: Tier, most: dict[str, int]) -> bool:
-    """Whether counting shows a bound: all pods that have a node at all, or no cost."""
+    """Whether counting proves a bound: all pods that have any feasible node, or no cost."""
     assert tier.bound is not None
     if tier.sense == "min":
         return tier.bound <= 0

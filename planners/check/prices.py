@@ -1,7 +1,7 @@
-"""Checks of what an answer says beside its evidence: who is placed, who pays, in which tier.
+"""Checks of an answer's summary against its evidence: placed pods, affected pods and the tier.
 
-All of it is read off the steps once more, which are replayed before (`answers`). How good a plan is, in words
-and bounds, stays the solver's word.
+The summary is recomputed from the steps, which were replayed earlier (`answers`). Claims of optimality and
+bounds are not checked.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ def fault_of_place(cluster: Cluster, outcome: Outcome, document: Mapping[str, An
 
 
 def fault_of_price(snapshot: Snapshot, best: Outcome, forced: Outcome, document: Mapping[str, Any]) -> str:
-    """Compare who pays, and the first tier that differs, with the steps of both plans."""
+    """Compare the affected pods, and the first tier that differs, with the steps of both plans."""
     cluster = build_cluster(replace(snapshot, asked=()))
     keys = [info.key for info in cluster.pods]
     ours, theirs = _evicted(cluster, best), _evicted(cluster, forced)

@@ -1,4 +1,4 @@
-"""A counting proof added up once more, from the objects of the input alone.
+"""Recompute a counting proof from the objects of the input alone.
 
 This is a second writing of the few rules that the sums rest on: nothing of the index, the filters or the code
 that made the proof is used, only the objects as they were read and the amounts of pods.
@@ -29,7 +29,7 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 def faults_of_counting(
     snapshot: Snapshot, key: str, core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]
 ) -> Iterator[str]:
-    """Yield what does not hold in the proof that one pod is kept from every node.
+    """Yield the faults in the proof that one pod is excluded from every node.
 
     Parameters
     ----------

@@ -1,4 +1,4 @@
-"""The part of a counting proof that is about other pods, counted once more from the objects of the input."""
+"""Recompute the part of a counting proof that concerns other pods, from the objects of the input."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ class _Evidence(PlanModel):
 
 
 class _Without(_Evidence):
-    """What becomes of the pod without a rule."""
+    """The pod's outcome without a rule."""
 
     others: Literal["standing", "lifted"]
     placed: dict[str, str]
@@ -63,7 +63,7 @@ class _Impossible(PlanModel):
 
 
 class _Open(PlanModel):
-    """The answer that it is open whether a plan places the pod: what was found by then."""
+    """An undecided answer on whether a plan places the pod, with the findings so far."""
 
     answer: Literal["open"]
     subject: str

@@ -35,8 +35,8 @@ def compare(
     Parameters
     ----------
     without_evictions : bool
-        Whether the best plan that evicts nobody is beside them. It is searched as the other was, with a time
-        limit of its own, where the optimum evicts somebody.
+        Whether to include the best plan without evictions. If the optimum evicts a pod, that plan is searched
+        in the same way, with its own time limit.
     given : Placements or Plan, optional
         A third scheduler's result. The search starts from it if it beats greedy.
     """
@@ -58,7 +58,7 @@ def compare(
 
 
 def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:
-    """Set the best plan that evicts nobody beside the optimum."""
+    """Compare the best plan without evictions with the optimum."""
     placed = plan.placed()
     pods = tuple(
         ReliantPod(pod=n.pod, optimal=n.node, without_evictions=placed.get(n.pod))
@@ -121,7 +121,7 @@ def _is_placement(tier: Tier) -> bool:
 
 
 def first_changed(before: Mapping[str, int], after: Iterable[Tier]) -> tuple[Tier, int] | None:
-    """Return the first tier, in today's order, that had another value, and that value; None where none had.
+    """Return the first tier, in the current order, whose value changed, and its old value; or None.
 
     Vectors are compared by tier name; a tier that one of them lacks counts as 0.
     """

@@ -58,7 +58,7 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.fault}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
     outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in left})
-    # Victims are left out here: kube-scheduler itself evicts members of gangs.
+    # Victims are ignored here, because kube-scheduler itself evicts members of gangs.
     for broken in faults_of_groups(cluster, outcome.placed, ()):
         if broken_groups(cluster, outcome.placed, left):
             raise ReplayFailure(f"{source}: {broken}")

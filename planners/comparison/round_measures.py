@@ -1,4 +1,4 @@
-"""What a round costs a cluster, in numbers that can be watched over time (docs/exporter.md)."""
+"""The cost of a round to a cluster, as metrics to monitor over time (docs/exporter.md)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class SchedulerMeasures(NamedTuple):
-    """What one scheduler does in the round, in pods."""
+    """One scheduler's result in the round, in pods."""
 
     placed: int
     evictions: int
@@ -45,7 +45,7 @@ class RoundMeasures(NamedTuple):
     proven : bool
         Whether every tier is.
     fragmentation : mapping
-        Resource to the share of what is free now that the workload cannot use.
+        For each resource, the share of the current free capacity that the workload cannot use.
     nodes : FreeNodes
         How many are free, and how many more could be.
     interrupted : bool

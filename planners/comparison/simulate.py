@@ -1,10 +1,10 @@
 """Optimal rounds one after another, in place of kube-scheduler's loop in a simulation.
 
-On a grid of times a round takes whatever the queue would hand out then (activeQ, and backoffQ as an idle
-scheduler would), and the solver plans all of it at once. What the plan binds is bound, its victims are
-evicted and the pods that need their room are nominated; the rest goes back to wait for events, as after any
-attempt. A pod that was nominated before binds first where its node takes it, and where it does not it is
-planned like any other.
+At fixed intervals a round takes every pod that the queue would pop (activeQ, and backoffQ as an idle
+scheduler would), and the solver plans them together. The plan's pods are bound, its victims are evicted, and
+the pods that need the victims' capacity are nominated. The rest return to wait for events, as after any
+attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise planned like any
+other.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class OptimalScheduler:
     ----------
     effects : Effects
     warm : bool
-        Whether a round begins with what the one before it leaves (`solver.warm`).
+        Whether a round is warm-started from the previous one (`solver.warm`).
     """
 
     def __init__(self, effects: Effects, *, warm: bool = True) -> None:
@@ -63,7 +63,7 @@ class OptimalScheduler:
             return
         self._planned = True
         now, every = self._world.clock.now, self._world.pace.optimal
-        nobody = now == self._in_vain and not lengths["active"]  # who backs off is not available yet
+        nobody = now == self._in_vain and not lengths["active"]  # pods in backoff are not available yet
         if nobody or (now == self._moment and self._here >= _MOST_ROUNDS):
             now += 1  # not at this time again
         self._world.agenda.at(-(-now // every) * every, self._round, LATE)
@@ -114,7 +114,7 @@ class OptimalScheduler:
         return True
 
     def _bind(self, item: QueuedPod, node: str, allocations: Mapping[str, Allocation]) -> None:
-        """Bind a pod, or have a driver allocate its claims first where that takes time."""
+        """Bind a pod, or first have a driver allocate its claims if that takes time."""
         free = {claim.key for claim in self._effects.claims.of(item.pod) if claim.status.allocation is None}
         asked = {key: found for key, found in allocations.items() if key in free}
         if asked and self._world.pace.driver:
@@ -125,8 +125,7 @@ class OptimalScheduler:
     def _solve(self, items: list[QueuedPod]) -> SolvedRound:
         """Plan the pods of the round.
 
-        Pods that wait elsewhere are left out; those of them that were promised a node hold its room, as
-        running pods.
+        Other pending pods are omitted, except nominated ones, which reserve their capacity as running pods.
         """
         world = self._world
         mine = {item.key for item in items}
@@ -154,7 +153,7 @@ class OptimalScheduler:
         return solved
 
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
-        """Carry a plan out: evictions and nominations first, so that no other pod is promised their room."""
+        """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
         world, plan, room = self._world, solved.plan, room_of(solved)
         stays = {entry.pod: entry for entry in plan.unschedulable}
         world.record.write(
@@ -170,7 +169,7 @@ class OptimalScheduler:
         to |= {nomination.pod: nomination.node for nomination in plan.nominations}
         later = self._make_room(to, room, items, groups)
         waits = [key for key in to if key in room.needed and groups.get(key) not in later]
-        # Whoever evicts comes first: the others wait for pods that terminate by then.
+        # Preemptors come first, since the other pods wait for victims that are terminating by then.
         for key in sorted(waits, key=lambda key: key not in room.served):
             victims = [pod for each in room.needed[key] if (pod := world.pod(each)) is not None]
             world.record.metrics.preemption_attempts += 1
@@ -190,7 +189,8 @@ class OptimalScheduler:
         for key, item in items.items():
             if key in stays:
                 entry = stays[key]
-                # That its group waits for room is no wait for members: nobody has to come for it to end.
+                # A group that waits for capacity is not waiting for members, so no new pod is needed to end
+                # the wait.
                 by = [plugin for plugin in entry.blocked_by if plugin != names.GANG_SCHEDULING]
                 self._effects.reject(item, by, entry.message, error=not entry.blocked_by)
         placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - later
@@ -237,7 +237,7 @@ class OptimalScheduler:
 
 
 _MOST_ROUNDS: Final = 10
-"""At one time: what a round does may wake pods for another one at once, and that has to end."""
+"""The most rounds at one instant, since a round may requeue pods for another one at once."""
 
 _ROUNDS_KEPT: Final = 16
 """Rounds after which their indexes, which refer to themselves, are freed; nothing else frees them."""

@@ -1,4 +1,4 @@
-"""What an upgrade of kube-scheduler changes for a cluster: greedy by the rules of two releases."""
+"""The effect of a kube-scheduler upgrade on a cluster: greedy under the rules of two releases."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = 
     against : KubeVersion
         The release after it.
     watch : ProgressListener
-        Hears of the pods that greedy has tried.
+        Receives progress in pods that greedy has tried.
 
     Raises
     ------
     KubestowError
-        Where either release needs what is not solved.
+        If either release needs an unsupported feature.
     """
     before = solve_greedy_round(snapshot, watch=watch).plan
     after = solve_greedy_round(replace(snapshot, kube_version=against), watch=watch).plan

@@ -50,7 +50,7 @@ def what_if(
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> WhatIf:
-    """Solve a round, and once more after each set of changes.
+    """Solve a round, and solve it again after each set of changes.
 
     A cluster that changes leave as it was is not solved again: the plans are the same.
 
@@ -64,7 +64,7 @@ def what_if(
     progress, watch : callable, optional
         As for `api.solve`, of every round.
     begin : callable
-        Hears the name of each round before it is solved; empty for the first.
+        Called with the name of each round before it is solved; empty for the first.
     waited : float
         Seconds that it took to read the input.
 
@@ -76,7 +76,7 @@ def what_if(
     Raises
     ------
     KubestowError
-        Where a round needs what is not supported.
+        If a round needs an unsupported feature.
     """
     begin("")
     before = _solved(snapshot, options, progress, watch, waited)
@@ -250,7 +250,7 @@ def _differs(tier: WhatIfTier) -> bool:
 def _pods(
     before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: Changed, daemons: set[str]
 ) -> Iterator[WhatIfPod]:
-    """Yield the pods with another fate, by name; new daemons are told elsewhere."""
+    """Yield the pods whose outcome changed, by name; new daemons are reported elsewhere."""
     old, new = _places(*before), _places(*after, changed.unreachable)
     gone = [{item.pod for item in plan.evictions} for _, plan in (before, after)]
     lost, removed, made = {*changed.lost}, {*changed.removed}, {*changed.new_pods}

@@ -1,7 +1,7 @@
 """Kubernetes' CEL libraries as function declarations: quantity, semver, lists, sets, regex, URL, IP and CIDR.
 
-CEL's own functions, optionals, `cel.bind` and the strings library come with the runtime. Of the lists
-library, `indexOf` and `lastIndexOf` are left out: the runtime's strings library owns these names.
+CEL's own functions, optionals, `cel.bind` and the strings library come with the runtime. `indexOf` and
+`lastIndexOf` of the lists library are omitted, because the runtime's strings library owns these names.
 
 Source: k8s.io/apiserver/pkg/cel/library (quantity.go, semverlib.go, lists.go, regex.go), cel-go ext/sets.go.
 """
@@ -29,7 +29,7 @@ from .values import (
 _LARGEST: Final = 2**63 - 1
 
 _QUIETLY: Final = re2.Options()
-_QUIETLY.log_errors = False  # a pattern that is none is told by an exception
+_QUIETLY.log_errors = False  # an invalid pattern raises an exception
 
 
 class Function(NamedTuple):

@@ -164,7 +164,7 @@ def get_hostname(url: Packed) -> str:
 
 
 def get_port(url: Packed) -> str:
-    """Return the port, empty where none is given."""
+    """Return the port, empty if none is given."""
     port = urlsplit(tagged(url, "url")).port
     return "" if port is None else str(port)
 

@@ -9,7 +9,7 @@ from .functions import functions
 from .rewriting import rewrite
 
 DeviceValues = Mapping[str, Any]
-"""What a selector sees of a device, as `device_values` makes it."""
+"""A device as a selector sees it, built by `device_values`."""
 
 
 class CompileError(Exception):
@@ -17,7 +17,7 @@ class CompileError(Exception):
 
 
 class EvaluationError(Exception):
-    """A selector that fails on a device; the text is upstream's where it is known."""
+    """A selector that fails on a device; the message is upstream's, if known."""
 
 
 class _Value(Protocol):
@@ -105,7 +105,7 @@ _CODE: Final = re.compile(r"^[A-Z_]+: | \[[A-Z_]+\]$")
 
 
 def _runtime_text(text: str) -> str:
-    """Say in upstream's words what went wrong."""
+    """Translate a runtime error into upstream's message."""
     missing = _MISSING_KEY.fullmatch(text)
     if missing is not None:
         return f"no such key: {missing[1]}"
@@ -172,9 +172,7 @@ class Program:
         """
         try:
             result = self._run.eval(data=device)
-        except (
-            RuntimeError
-        ) as wrong:  # what ends the evaluation is raised, what an operation gives is returned
+        except RuntimeError as wrong:  # fatal errors are raised; errors of an operation are returned
             raise EvaluationError(_runtime_text(str(wrong))) from None
         kind = result.type().name()
         if kind == "BOOL":

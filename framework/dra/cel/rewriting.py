@@ -50,7 +50,7 @@ def _rewrite(tokens: Sequence[str]) -> list[str]:
 
 
 def _at(tokens: Sequence[str], k: int) -> tuple[int, list[str]]:
-    """Rewrite what starts at token k: how many tokens it takes, and what stands in their place."""
+    """Rewrite the expression at token k; return the number of tokens consumed and their replacement."""
     if tokens[k] == "has" and _is_presence_test(tokens[k + 1 : k + 8]):
         return tokens.index(")", k) + 1 - k, ["true"]
     if not (_device_field(tokens, k) in _MAPS and (k == 0 or tokens[k - 1] != ".")):
@@ -76,7 +76,7 @@ def _safe(base: list[str], domain: list[str], *, optional: bool) -> list[str]:
 
 
 def _device_field(tokens: Sequence[str], k: int) -> str:
-    """Return the field where `device.<field>` stands at token k, else an empty text."""
+    """Return the field if `device.<field>` stands at token k, else an empty text."""
     field = tokens[k + 2] if tokens[k : k + 2] == ["device", "."] and len(tokens) > k + 2 else ""
     return field if field in FIELDS else ""
 
@@ -92,7 +92,7 @@ def _is_presence_test(tokens: Sequence[str]) -> bool:
 
 
 def _closing(tokens: Sequence[str], k: int) -> int:
-    """Return the place of the bracket that closes the one at k; the end where none does."""
+    """Return the place of the bracket that closes the one at k; the end if none does."""
     open_brackets: list[str] = []
     for at in range(k, len(tokens)):
         if tokens[at] in _OPENING:

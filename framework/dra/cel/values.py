@@ -3,7 +3,7 @@
 The runtime chooses an overload by the kind of the argument (map, list, text ...), so types that share a
 function's name must differ in kind: `compareTo` is one function on maps and another on lists.
 
-Every function raises `ValueError` for what upstream calls an error.
+Every function raises `ValueError` in the cases where upstream returns an error.
 """
 
 from fractions import Fraction
@@ -78,7 +78,7 @@ def is_version(text: str, normalize: bool = False) -> bool:
 
 
 def tagged(value: Packed, tag: str) -> str:
-    """Return what a map of this kind carries (`ip`, `cidr`, `url`)."""
+    """Return the payload of a map of this kind (`ip`, `cidr`, `url`)."""
     if not isinstance(value, dict) or tag not in value:
         raise ValueError("no such overload")
     return value[tag]

@@ -32,16 +32,16 @@ if TYPE_CHECKING:
 
 
 class _Room(NamedTuple):
-    """What nodes take in a state.
+    """The number of members that each node can take in a state.
 
     Attributes
     ----------
     members : int64[N]
         How many members each node takes, up to all, by everything but devices.
     devices : Repeats or None
-        How many find devices there; None where they need none.
+        How many find devices there; None if they need none.
     unsure : bool[N] or None
-        Nodes where that is not known: others are nominated there. None for nowhere.
+        Nodes for which that is unknown, because other pods are nominated to them; None if there are none.
     """
 
     members: Ints
@@ -59,7 +59,7 @@ class Alike:
 
     @classmethod
     def of(cls, variant: "V1_36", trial: "State", info: PodGroupInfo) -> "Alike | None":
-        """Return the members of a group, None where it has to be tried member by member.
+        """Return the members of a group, None if it has to be tried member by member.
 
         Parameters
         ----------
@@ -79,7 +79,7 @@ class Alike:
         return cls(variant, info) if cannot_fail(variant, trial, first) else None
 
     def fit(self, state: "State") -> bool | None:
-        """Whether the group algorithm succeeds in a state; None where it has to be tried."""
+        """Whether the group algorithm succeeds in a state; None if it has to be tried."""
         found = self.count(state)
         return None if found is None else self.enough(found)
 
@@ -88,7 +88,7 @@ class Alike:
         return found > 0 and len(self._info.scheduled) + found >= self._info.group.quorum
 
     def count(self, state: "State", within: Bools | None = None) -> int | None:
-        """Return how many members find a node, the first ones; None where they have to be tried.
+        """Return how many members find a node, the first ones; None if they have to be tried.
 
         Parameters
         ----------
@@ -112,7 +112,7 @@ class Alike:
         return room.devices.count(state.claims, nodes, members[nodes], most)
 
     def _look(self, state: "State") -> _Room | None:
-        """Look at every node; None where filters cannot be asked apart from each other."""
+        """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
         view = framework.view(state, i)
@@ -162,7 +162,7 @@ class Alike:
 
 
 def _kind(cluster: "Cluster", i: int) -> Hashable | None:
-    """Return what is equal for members that are alike; None for those that see more of each other."""
+    """Return a key that is equal for equivalent members; None if members interact in other ways."""
     return cluster.memo(("kind of member", cluster.pods[i].cls), partial(_kind_of, cluster, i))
 
 
@@ -187,7 +187,7 @@ def _kind_of(cluster: "Cluster", i: int) -> Hashable | None:
 
 
 def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:
-    """Whether every member has claims of its own that nobody has been given devices for."""
+    """Whether every member has only unshared, unallocated claims."""
     index = device_index(cluster)
     if index is None or state.claims is None:
         return True

@@ -31,7 +31,7 @@ class Permit(Enum):
 
 
 class Verdict(Enum):
-    """What a run of the algorithm says about the group."""
+    """The result of one run of the algorithm for the group."""
 
     SUCCESS = "Success"
     WAITING = "Waiting"
@@ -48,7 +48,7 @@ class Tried:
     cycle : Cycle
         Its outcome is `nominated` if the member needs preemption.
     permit : Permit or None
-        None where the member fits nowhere.
+        None if the member fits nowhere.
     """
 
     cycle: Cycle
@@ -62,7 +62,7 @@ class Tried:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Answer(ABC):
-    """What is known of a group in a placement."""
+    """The known outcome of a group in a placement."""
 
     placement: Placement
     verdict: Verdict
@@ -180,7 +180,7 @@ def _find(
     *,
     post: bool,
 ) -> Cycle:
-    """Find a node for a member, where PostFilter runs by making room."""
+    """Find a node for a member, by preemption if PostFilter runs."""
     framework = framework_for(variant.cluster, i)
     cycle = find_node(framework, trial, i, placement.nodes)
     if post and cycle.outcome != "bound" and not cycle.error:
@@ -191,7 +191,7 @@ def _find(
 
 
 def cleared_by(state: "State", cycle: Cycle, flying: Collection[int] = ()) -> list[int]:
-    """Return the pods that lose their nomination to a member that makes room: less important ones there.
+    """Return the lower-priority pods that lose their nomination to a preempting member's node.
 
     Parameters
     ----------
@@ -217,7 +217,7 @@ def attempt(
     *,
     post: bool,
 ) -> Attempt:
-    """Run the algorithm in a placement; where pods are is as before in the end."""
+    """Run the algorithm in a placement, then restore the pods' placements."""
     tried = tuple(walk(variant, trial, info, placement, ledger, post=post))
     for member in reversed(tried):
         if member.permit is not None:
@@ -241,10 +241,10 @@ def takes_group(
     *,
     steady: bool,
 ) -> bool:
-    """Whether a run without PostFilter succeeds; where pods are is as before in the end.
+    """Whether a run without PostFilter succeeds; the pods' placements are restored afterwards.
 
-    The run ends as soon as the answer is known: once too few members are left, or, where no member's cycle
-    can end in an error (`steady`), once Permit succeeds.
+    The run ends as soon as the answer is known: once too few members are left, or once Permit succeeds if no
+    member's cycle can end in an error (`steady`).
     """
     placed: list[int] = []
     permitted = False

@@ -36,7 +36,8 @@ def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
             )
         return _make_room(variant, state, info, ledger, placements.message, (), None)
     trial = take_off(state, info)
-    # A member that may look for victims sees more than room; one placement is tried member by member anyway.
+    # A member that may preempt depends on more than capacity, and a single placement is tried member by
+    # member anyway.
     counted = len(placements) > 1 and variant.ineligible(info)
     alike = Alike.of(variant, trial, info) if counted else None
     answers: list[Answer] = []
@@ -80,7 +81,7 @@ def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
 
 
 def _count(alike: Alike | None, trial: "State", info: PodGroupInfo, placement: Placement) -> Count | None:
-    """Count the members that find a node in a placement; None where they have to be tried."""
+    """Count the members that find a node in a placement; None if they have to be tried."""
     found = None if alike is None else alike.count(trial, placement.nodes)
     if alike is None or found is None:
         return None
@@ -89,7 +90,7 @@ def _count(alike: Alike | None, trial: "State", info: PodGroupInfo, placement: P
 
 
 def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
-    """Return the placements by their names; a status where there is none."""
+    """Return the placements by their names; a status if there is none."""
     found: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
     for generator in variant.generators if variant.by_placement else ():
         parts = generator.generate_placements(state, info, found)
@@ -108,7 +109,7 @@ def _make_room(
     answers: tuple[Answer, ...],
     chosen: Attempt | None,
 ) -> TriedCycle:
-    """Look for victims of the group as a whole, where that is on."""
+    """Search for victims for the group as a whole, if that is enabled."""
     room = make_room(variant, state, info, ledger) if variant.preempts_as_one else None
     result = Result.UNSCHEDULABLE
     if room is not None and room.code is Code.SUCCESS:

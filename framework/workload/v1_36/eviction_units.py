@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 def units_of(cluster: "Cluster", state: "State") -> Iterator[Unit]:
     """Return the units of all pods on nodes, in the order in which their first pods are in the input.
 
-    A whole group has its own priority, 0 where it states none, and starts when its first pod does; its pods
-    are in the order in which they are found: by node, then by arrival.
+    A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
+    in the order in which they are found: by node, then by arrival.
     """
     whole: dict[int, list[int]] = {}
     found: list[Unit] = []
@@ -44,8 +44,8 @@ def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group |
 def breaking(units: Sequence[Unit], ledger: "Ledger") -> frozenset[int]:
     """Return the places of the units whose eviction would break a budget, were all evicted in this order.
 
-    A pod stops at the first budget that has nothing left, a unit at its first such pod: what comes after
-    draws on no budget.
+    A pod stops at the first exhausted budget, and a unit at its first such pod. Later pods are charged to no
+    budget.
     """
     left = list(ledger.allowed)
     return frozenset(

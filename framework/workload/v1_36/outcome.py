@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Result(Enum):
-    """What a cycle means for the group."""
+    """The outcome of a cycle for the group."""
 
     SCHEDULED = "scheduled"
     WAITING = "waitingOnPreemption"
@@ -45,8 +45,8 @@ class TriedCycle(GroupCycle):
     answers : tuple of Answer
         One for each placement that was tried, by name.
     chosen : Attempt or None
-        The one that counts for the members: where no placement is feasible the first one, None where there
-        was none.
+        The attempt that applies to the members: the first one if no placement is feasible, None if there was
+        none.
     room : Room or None
         The result of group preemption; None if it was not attempted.
     """
@@ -79,7 +79,7 @@ class TriedCycle(GroupCycle):
     # -- the members --
 
     def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
-        """Tell what the cycle means for each pod, in the order in which they were tried."""
+        """Yield the outcome for each pod, in the order in which they were tried."""
         done = 0
         for tried, message in self._seen(self.chosen, state, ledger):
             done += 1
@@ -90,14 +90,14 @@ class TriedCycle(GroupCycle):
             yield self.told(final, self.refusal, of_group=True)
 
     def outcomes(self) -> Sequence[Cycle]:
-        """Return what happens to each member, in the order in which they were tried."""
+        """Return each member's outcome, in the order in which they were tried."""
         tried = [self._final(member)[0] for member in self._tried]
         return [*tried, *(self._untried(i) for i in self.info.pods[len(tried) :])]
 
     def _seen(self, answer: Answer | None, state: "State", ledger: "Ledger") -> Iterator[tuple[Tried, str]]:
-        """Walk a placement again, and read every member's text while its reasons stand.
+        """Walk through a placement again, reading each member's message while its reasons still hold.
 
-        Members that were refused alike share the result of their filters, and hear the same.
+        Members with the same rejection share their filter result and message.
         """
         if answer is None:
             return
@@ -114,7 +114,7 @@ class TriedCycle(GroupCycle):
             yield tried, told[result]
 
     def _final(self, tried: Tried) -> tuple[Cycle, str]:
-        """Return what the group's outcome makes of a member, and its text where it is the group's."""
+        """Return a member's final outcome, and the group's message if that replaces the member's."""
         own = tried.cycle
         if self.result is Result.ERROR:
             text = own.error or self.refusal

@@ -54,7 +54,7 @@ class Room:
 
 
 def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Ledger") -> Room:
-    """Look for who has to leave so that the group finds a place; changes nothing."""
+    """Search for victims whose eviction lets the group fit, without changing the state."""
     cluster, pods = variant.cluster, variant.cluster.pods
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
         return Room(Code.UNSCHEDULABLE, NOT_REGISTERED)

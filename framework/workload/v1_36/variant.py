@@ -53,7 +53,7 @@ class V1_36(WorkloadCycleVariant):
         return len(placements)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Highest total; scores are left out where there is no choice."""
+        """Choose the highest total; a single candidate is not scored."""
         if len(candidates) == 1:
             return candidates[0]
         totals = self.totals(state, info, candidates)
@@ -64,7 +64,7 @@ class V1_36(WorkloadCycleVariant):
         return self.by_placement
 
     def ineligible(self, info: PodGroupInfo) -> str:
-        """Say why members may not look for victims one by one; empty where they may."""
+        """Say why members may not look for victims one by one; empty if they may."""
         if info.group.topology_keys:
             return BY_PLACEMENT
         return BY_GROUP if self.preempts_as_one else ""

@@ -1,1 +1,1 @@
-"""Production-shaped clusters: `layout` decides what runs where, `manifests` writes the objects."""
+"""Production-shaped clusters: `layout` places the workloads, `manifests` writes the objects."""

@@ -9,7 +9,7 @@ NAMES: Final = ("three-sizes",)
 
 
 def locate(argument: str) -> str:
-    """Return what to read for node groups named on the command line: a bundled file, or what was named."""
+    """Return the input for node groups named on the command line: a bundled file, or the given path."""
     if argument not in NAMES or Path(argument).exists():
         return argument
     return str(Path(str(files(__package__).joinpath(f"{argument}.yaml"))))

@@ -75,7 +75,7 @@ NEW_RULES: dict[str, Callable[[Any], Faults]] = {
 
 
 def creation_faults(item: KubeObject) -> Faults:
-    """Find what keeps an object from being created; one that has been stored has nothing."""
+    """Find the faults that prevent an object's creation; a stored object has none."""
     if item.metadata.uid:
         return
     yield from new_metadata_faults(item.metadata, item.kind)

@@ -4,7 +4,7 @@ Required by the API server but not here: that a slice with shared counters has n
 kube-scheduler 1.34 have both in one slice); that a request policy is of a shared device, and that its range
 ends within the capacity.
 
-Source: kubernetes pkg/apis/resource/validation (validateResourceSliceSpec and what it calls).
+Source: kubernetes pkg/apis/resource/validation (validateResourceSliceSpec and its callees).
 """
 
 from collections.abc import Mapping, Sequence

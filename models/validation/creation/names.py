@@ -36,7 +36,7 @@ def _not(text: str) -> str:
 
 @lru_cache(maxsize=1 << 16)
 def label_name(text: str) -> str:
-    """Say what keeps a text from being a DNS label."""
+    """Return why a string is not a DNS label."""
     if len(text) <= _MOST and _LABEL.fullmatch(text):
         return ""
     return (
@@ -47,7 +47,7 @@ def label_name(text: str) -> str:
 
 @lru_cache(maxsize=1 << 16)
 def subdomain(text: str) -> str:
-    """Say what keeps a text from being a DNS subdomain: labels of any length, joined by dots."""
+    """Return why a string is not a DNS subdomain: labels of any length, joined by dots."""
     if len(text) <= _MOST_SUBDOMAIN and _SUBDOMAIN.fullmatch(text):
         return ""
     return (
@@ -57,18 +57,18 @@ def subdomain(text: str) -> str:
 
 
 def object_name(text: str) -> str:
-    """Say what keeps a text from being the name of most objects: a DNS subdomain, here in any case."""
+    """Return why a string is not a valid name for most objects: a DNS subdomain, ignoring case."""
     return subdomain(text.lower()) and subdomain(text)
 
 
 def short_name(text: str) -> str:
-    """Say what keeps a text from being a name without dots: a DNS label, here in any case."""
+    """Return why a string is not a name without dots: a DNS label, ignoring case."""
     return label_name(text.lower()) and label_name(text)
 
 
 @lru_cache(maxsize=1 << 16)
 def driver_name(text: str) -> str:
-    """Say what keeps a text from being the name of a driver: a short subdomain, in any case."""
+    """Return why a string is not a driver name: a short subdomain, ignoring case."""
     if len(text) <= _MOST and _SUBDOMAIN.fullmatch(text.lower()) and text.isascii():
         return ""
     return f"must be a DNS subdomain of at most {_MOST} characters{_not(text)}"
@@ -76,7 +76,7 @@ def driver_name(text: str) -> str:
 
 @lru_cache(maxsize=1 << 16)
 def qualified_name(text: str) -> str:
-    """Say what keeps a text from being a key: a name, perhaps after a DNS subdomain and a slash."""
+    """Return why a string is not a key: a name, optionally after a DNS subdomain and a slash."""
     prefix, slash, name = text.rpartition("/")
     if len(name) <= _MOST and _NAME_PART.fullmatch(name) and not (slash and subdomain(prefix)):
         return ""
@@ -88,7 +88,7 @@ def qualified_name(text: str) -> str:
 
 @lru_cache(maxsize=1 << 16)
 def label_value(text: str) -> str:
-    """Say what keeps a text from being the value of a label."""
+    """Return why a string is not a label value."""
     if not text or (len(text) <= _MOST and _NAME_PART.fullmatch(text)):
         return ""
     return (
@@ -98,13 +98,13 @@ def label_value(text: str) -> str:
 
 
 def annotation_key(text: str) -> str:
-    """Say what keeps a text from being the key of an annotation, whose case does not matter."""
+    """Return why a string is not an annotation key, ignoring case."""
     return qualified_name(text.lower())
 
 
 @lru_cache(maxsize=1 << 12)
 def attribute_name(text: str) -> str:
-    """Say what keeps a text from naming an attribute or a capacity of a device."""
+    """Return why a string is not the name of a device attribute or capacity."""
     domain, slash, name = text.rpartition("/")
     if len(name) <= _MOST_IDENTIFIER and _IDENTIFIER.fullmatch(name) and not (slash and driver_name(domain)):
         return ""
@@ -115,13 +115,13 @@ def attribute_name(text: str) -> str:
 
 
 def full_attribute_name(text: str) -> str:
-    """Say what keeps a text from being an attribute's name with its domain."""
+    """Return why a string is not an attribute name with its domain."""
     return attribute_name(text) if "/" in text else f"must be <domain>/<name>{_not(text)}"
 
 
 @lru_cache(maxsize=1 << 12)
 def pool_name(text: str) -> str:
-    """Say what keeps a text from being a pool's name: DNS subdomains joined by slashes."""
+    """Return why a string is not a pool name: DNS subdomains joined by slashes."""
     if len(text) <= _MOST_SUBDOMAIN and not any(subdomain(part) for part in text.split("/")):
         return ""
     return f"must be DNS subdomains joined by slashes, of at most {_MOST_SUBDOMAIN} characters{_not(text)}"
@@ -129,7 +129,7 @@ def pool_name(text: str) -> str:
 
 @lru_cache(maxsize=1 << 12)
 def port_name(text: str) -> str:
-    """Say what keeps a text from being the name of a container's port."""
+    """Return why a string is not a container port name."""
     if len(text) <= _MOST_PORT and _PORT.fullmatch(text):
         return ""
     return (
@@ -139,7 +139,7 @@ def port_name(text: str) -> str:
 
 
 def decimal_integer(text: str) -> str:
-    """Say what keeps a text from being a 64-bit integer as it is printed: no sign `+`, no leading zeros."""
+    """Return why a string is not a canonical 64-bit integer: no `+` sign, no leading zeros."""
     if _DECIMAL.fullmatch(text) and len(text) <= _MOST_DIGITS and -(2**63) <= int(text) < 2**63:
         return ""
     return f"must be a 64-bit integer without '+' or leading zeros{_not(text)}"
@@ -147,7 +147,7 @@ def decimal_integer(text: str) -> str:
 
 @lru_cache(maxsize=1 << 12)
 def address(text: str) -> str:
-    """Say what keeps a text from being an IP address; leading zeros are taken, as they were of old."""
+    """Return why a string is not an IP address; legacy leading zeros are accepted."""
     # Here and not at the top: few inputs name an address, and the module takes long to import.
     from ipaddress import IPv6Address
 

@@ -1,4 +1,4 @@
-"""Where a new pod may go: tolerations, spreading, affinities.
+"""Placement rules of a new pod: tolerations, topology spread, affinities.
 
 Source: kubernetes pkg/apis/core/validation.
 """
@@ -85,7 +85,7 @@ def _affinity_faults(affinity: Affinity, labels: Mapping[str, str] | None, path:
 
 
 def new_node_affinity_faults(affinity: NodeAffinity | None, path: str) -> Faults:
-    """Find faults of a node affinity; values of a wish are not looked at."""
+    """Find faults of a node affinity; the values of preferred terms are not checked."""
     if affinity is None:
         return
     yield from new_node_selector_faults(affinity.required, f"{path}.{_REQUIRED}")

@@ -3,7 +3,7 @@
 Required by the API server but not here: an image, a limit beside an extended resource, a RuntimeClass with
 the overhead, a class with the priority and the preemption policy.
 
-Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and what it calls).
+Source: kubernetes pkg/apis/core/validation (ValidatePodSpec and its callees).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -32,7 +32,7 @@ def new_template_faults(
     """Find faults of the pods that a controller would make; `policies` are the restart policies it allows."""
     yield from map_faults(template.metadata, f"{path}.metadata")
     yield from _spec_faults(template.spec, None, f"{path}.spec")
-    # A policy that is left out is left to whoever writes a study by hand: no rule of scheduling looks at it.
+    # An omitted policy is accepted for hand-written input, since no scheduling rule reads it.
     if "restart_policy" in template.spec.model_fields_set:
         yield from known(template.spec.restart_policy, policies, f"{path}.spec.restartPolicy")
 

@@ -20,7 +20,7 @@ _HUGE_PAGES = "hugepages-"
 
 @lru_cache(maxsize=4096)
 def resource_name(name: str) -> str:
-    """Say what keeps a text from naming a resource of a container."""
+    """Return why a string is not a container resource name."""
     if extended_resource(name) and (wrong := qualified_name(f"requests.{name}")):
         return wrong
     return qualified_name(name)
@@ -28,7 +28,7 @@ def resource_name(name: str) -> str:
 
 @lru_cache(maxsize=4096)
 def _page(name: str) -> Fraction:
-    """Return the size of a page by the resource's name; 0 where it has none."""
+    """Return the size of a page by the resource's name; 0 if it has none."""
     try:
         size = parse_quantity(name.removeprefix(_HUGE_PAGES))
     except ValueError:

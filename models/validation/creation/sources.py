@@ -1,6 +1,7 @@
 """Volume sources that pods and the volumes of the cluster have in common.
 
-Required by the API server but not here: what is inside a source that no plugin reads (paths, URIs).
+The API server also validates the contents of sources that no plugin reads (paths, URIs); this module does
+not.
 
 Source: kubernetes pkg/apis/core/validation (validateVolumeSource, ValidatePersistentVolumeSpec).
 """

@@ -1,4 +1,4 @@
-"""New volumes, claims and classes, and what CSI drivers report.
+"""New volumes, claims, classes and CSI objects.
 
 Required by the API server but not here: a source of a volume, the identity of a node with a driver.
 
@@ -30,7 +30,7 @@ def _access_mode_faults(modes: tuple[str, ...], path: str) -> Faults:
 
 
 def new_claim_spec_faults(spec: PersistentVolumeClaimSpec, path: str) -> Faults:
-    """Find faults of what a new claim asks for."""
+    """Find faults of a new claim's spec."""
     yield from _access_mode_faults(spec.access_modes, f"{path}.accessModes")
     yield from spelled(spec.storage_class_name, object_name, f"{path}.storageClassName")
     yield from spelled(spec.volume_attributes_class_name, object_name, f"{path}.volumeAttributesClassName")
@@ -103,7 +103,7 @@ def _topology_faults(term: TopologySelectorTerm, path: str) -> Faults:
 
 
 def new_csi_node_faults(item: CSINode) -> Faults:
-    """Find faults of what drivers say about a new node."""
+    """Find faults of a new CSINode."""
     for index, driver in enumerate(item.spec.drivers):
         where = f"spec.drivers[{index}]"
         yield from spelled(driver.name, driver_name, f"{where}.name")

@@ -24,7 +24,7 @@ _MOST_RESULTS = 32
 
 @dataclass(eq=False)
 class Choice:
-    """What may serve a request: the request itself, or one of its alternatives.
+    """A way to serve a request: the request itself, or one of its alternatives.
 
     Attributes
     ----------
@@ -32,7 +32,7 @@ class Choice:
         The name of the request.
     want : ExactDeviceRequest or DeviceSubRequest
     amounts : dict
-        For each device that may be shared, what is taken of its capacities.
+        For each shareable device, the amounts consumed of its capacities.
     most : int
         How many times one device may serve it.
     """
@@ -63,7 +63,7 @@ class Claim:
     home : dict
         Node -> whether the claim gets devices for a pod there.
     choices : dict
-        What may serve its requests, by the name that an allocation gives it.
+        The choices for its requests, by their names in an allocation.
     has : dict
         (name of a choice, device) -> how many times the device serves it.
     """
@@ -197,7 +197,7 @@ class Claim:
             model.add(sum(alike) <= 1)
 
     def _values(self, constraint: api.DeviceConstraint, served: Served) -> set[Any]:
-        """Return what a constraint compares of a device; nothing where it lacks the attribute."""
+        """Return the values of a device that a constraint compares; none if it lacks the attribute."""
         name = constraint.match_attribute or constraint.distinct_attribute or ""
         domain, _, short = name.partition("/")
         value = served.device.attributes.get(name)

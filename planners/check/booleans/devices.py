@@ -1,8 +1,8 @@
-"""Rows about devices: which claim has which, for a pod on which node, and what is enough for all of them.
+"""Device rows: each claim's devices, the node of its pod, and the shared capacity limits.
 
-Devices are read as served (`framework.dra.checker_view`), and the rows say what the checker of allocations
-says (`framework.dra.checker`): the allocator plays no part. What an allocation of the input holds is held
-until the claim is given back.
+Devices are read as served (`framework.dra.checker_view`), and the rows state the rules of the allocation
+checker (`framework.dra.checker`); the allocator is not used. An allocation in the input holds its devices
+until the claim is released.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ class _Devices:
             yield claim
 
     def _is_refused(self, key: str) -> bool:
-        """Whether a claim asks for what is refused unseen: a class that is not there, a gate that is off."""
+        """Whether a claim is rejected outright, for a missing class or a disabled gate."""
         spec = self._index.spec(key)
         wants = (want for request in spec.requests for want in request.wants)
         return spec.constraint_fault is not None or any(
@@ -116,7 +116,7 @@ class _Devices:
         )
 
     def _reached_as_allocated(self, key: str) -> frozenset[int]:
-        """Return the nodes that reach what a claim has in the input."""
+        """Return the nodes that reach the devices allocated to a claim in the input."""
         allocation = self._claims.allocations.get(key)
         if allocation is None:
             return frozenset()
@@ -143,7 +143,7 @@ class _Devices:
             if not requested(cluster, i) or not self._index.needs_devices(i):
                 continue
             if extended_claim(info.pod, self._index.claims) is not None:
-                continue  # what an earlier attempt left is no row
+                continue  # an earlier attempt's leftovers add no row
             served: dict[tuple[tuple[str, str], ...], list[int]] = {}
             for n in made.nodes_of(i):
                 resources = tuple(sorted(served_resources(cluster, i, n).items()))
@@ -159,7 +159,7 @@ class _Devices:
     # -- devices --
 
     def _holders(self, id_: Id, *, shares: bool) -> Iterator[tuple[str, Result]]:
-        """Yield what holds a device in the input: alone, or shares of it."""
+        """Yield the claims that hold a device in the input, exclusively or in shares."""
         for key, allocation in self._claims.allocations.items():
             for result in allocation.results:
                 share = bool(result.share) and self._devices.sharing
@@ -200,7 +200,7 @@ class _Devices:
     def _counters(self, claims: list[Claim]) -> None:
         """Hold devices to the counters that they draw on: all that are in use, each once.
 
-        Admin access draws on them beside what the claims of the input hold.
+        Admin access consumes them in addition to the claims of the input.
         """
         made, model = self._made, self._made.model
         have, drawn = _counters_of(self._devices.slices)
@@ -235,7 +235,7 @@ class _Devices:
 
 
 def _counters_of(slices: Iterable[api.ResourceSlice]) -> tuple[dict[Counter, Fraction], dict[Counter, Draws]]:
-    """Return what each counter has, and the devices that draw on it, with the amount."""
+    """Return each counter's value, and the devices that consume it, with their amounts."""
     have: dict[Counter, Fraction] = {}
     drawn: dict[Counter, Draws] = {}
     for item in slices:

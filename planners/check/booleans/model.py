@@ -1,6 +1,6 @@
 """The Booleans of a round, and the one place of the check that asks a solver.
 
-Rows are added through `Booleans`, which keeps what the families share: where pods may go and who may leave.
+Rows are added through `Booleans`, which holds the shared placement and eviction variables.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _WIDEST = 2**30
 _EFFORT = 60.0
 """The solver's deterministic seconds."""
 
-# What a pod that comes, or that stays, may do for another: these filters are no rows, and keep nobody away.
+# These filters have no rows, because placed or remaining pods may help another pod pass them.
 _HELPED = frozenset({names.DYNAMIC_RESOURCES, names.POD_TOPOLOGY_SPREAD})
 _DISKS = tuple(InTreeSources.model_fields)
 _OF_VOLUMES = frozenset({names.VOLUME_BINDING, names.VOLUME_RESTRICTIONS, names.NODE_VOLUME_LIMITS})
@@ -44,7 +44,7 @@ class TooLarge(Exception):
 
 
 class Booleans:
-    """The model, with what its families share.
+    """The model, with the variables that its families share.
 
     Attributes
     ----------
@@ -84,8 +84,8 @@ class Booleans:
     def at_most(self, terms: Sequence[tuple[Fraction | int, Linear]], most: Fraction | int) -> None:
         """Add a row: the sum of numbers times expressions that are not negative is at most a number.
 
-        Fractions become whole numbers. A row that is too wide for CP-SAT's presolve (google/or-tools#5293) is
-        scaled down; what is rounded off makes it weaker, never wrong.
+        Fractions are scaled to integers. A row that is too wide for CP-SAT's presolve (google/or-tools#5293)
+        is scaled down; rounding makes it weaker, never invalid.
         """
         scale = reduce(lcm, (value.denominator for value in (most, *(number for number, _ in terms))), 1)
         whole = [int(number * scale) for number, _ in terms]
@@ -95,7 +95,7 @@ class Booleans:
         self.model.add(row <= int(most * scale) // divisor)
 
     def solve(self, *, few: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
-        """Look for a solution with few of some things: False where there is none, None where that is open."""
+        """Find a solution that minimises a count: False if there is none, None if undecided."""
         from ....solver.backends.cpsat import cp_solver
 
         self.model.minimize(sum(few))

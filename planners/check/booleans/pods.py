@@ -1,4 +1,4 @@
-"""Rows about pods: the room of nodes, who leaves for whom, budgets and guards, groups.
+"""Pod rows: node capacity, victims and their preemptors, budgets and guards, groups.
 
 Each is a consequence of the rules of a plan, said of its end. Groups of groups have no rows of their own.
 """
@@ -33,7 +33,7 @@ def _fits(cluster: Cluster, i: int) -> bool:
 
 
 def _room(made: Booleans) -> None:
-    """Hold the pods of a node to its room: who comes asks for no more than the others leave in the end.
+    """Limit the requests of a node's new pods to the capacity that the other pods finally leave.
 
     A node that holds more than it offers from the start takes nothing by that; only resources that every
     scheduler looks at, and that no device serves, have rows.
@@ -59,7 +59,7 @@ def _room(made: Booleans) -> None:
 
 
 def _victims(made: Booleans) -> None:
-    """Let a pod leave only where one comes that may evict it; what leaves as one leaves together."""
+    """Allow an eviction only if a pod that may preempt it is placed; units are evicted together."""
     cluster, limits = made.cluster, made.cluster.snapshot.limits
     for v, leaves in made.gone.items():
         able = [i for i in cluster.pending if serves(cluster, i, v)]

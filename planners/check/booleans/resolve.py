@@ -1,7 +1,7 @@
-"""Whether any plan places a pod, asked once more of a model of plain Booleans.
+"""Decide again whether any plan places a pod, with a model of plain Booleans.
 
-The model is wider than the set of plans: what it cannot do, no plan can. A solution is put in order and
-replayed; a plan that comes out of it refutes the claim that there is none.
+The model is a relaxation, so if it is infeasible no plan exists. A solution is ordered and replayed; a
+resulting plan refutes the claim that there is none.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ UNSEEN = frozenset({"topologySpread", "podAffinity", "podAntiAffinity", "volumeC
 
 
 def solved_again(cluster: Cluster) -> bool | None:
-    """Whether an admissible plan places a pod of `Snapshot.asked`; None where the model leaves it open."""
+    """Whether an admissible plan places a pod of `Snapshot.asked`; None if the model leaves it open."""
     try:
         made = Booleans(cluster)
         add_pods(made)
@@ -54,7 +54,7 @@ def solved_again(cluster: Cluster) -> bool | None:
 
 
 def _outcome(made: Booleans, claims: Sequence[Claim], found: cp_model.CpSolver) -> Outcome:
-    """Read a solution: who is where, who leaves, which claims have which devices."""
+    """Read a solution: the placements, the victims and the devices of each claim."""
     placed = {i: n for (i, n), at in made.at.items() if found.value(at)}
     victims = dict.fromkeys(v for v, gone in made.gone.items() if found.value(gone))
     given: dict[str, Allocation] = {}
@@ -81,7 +81,7 @@ def _allocation(cluster: Cluster, claim: Claim, n: int, found: cp_model.CpSolver
 
 
 def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
-    """Yield the steps in a few orders: whoever is asked about comes last, or first."""
+    """Yield the steps in a few orders, with the pods in question last or first."""
     keys, held = claim_keys(cluster), State.initial(cluster).claims
     idle = (
         []

@@ -1,7 +1,6 @@
-"""A set of steps as changes that `kubestow what-if` reads, so that both mean the same round.
+"""A set of steps as changes for `kubestow what-if`, so that both describe the same round.
 
-What steps do to fields of objects is made on the snapshot first, all of them; each object that differs then
-is one JSON merge patch.
+All field changes are applied to the snapshot first; each changed object then becomes one JSON merge patch.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ def change_set_of(
     name: str,
     node_groups: tuple[Mapping[str, Any], ...] = (),
 ) -> ChangeSet:
-    """Return steps as changes: patches first, then what is more than a field."""
+    """Return steps as changes: patches first, then the changes that go beyond fields."""
     chosen = list(steps)
     changes = tuple(step.change for step in chosen if step.change is not None)
     adds_nodes = any("addNodes" in change.document() for change in changes)

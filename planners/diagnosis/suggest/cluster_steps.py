@@ -1,4 +1,4 @@
-"""Steps that change what is around the pods: cordons, pods that leave, nodes that come, budgets, claims."""
+"""Steps that change the pods' environment: cordons, removed pods, added nodes, budgets, claims."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
 
 
 def _budgets(asked: Asked) -> Iterator[Step]:
-    """Yield more disruptions of the budgets of pods that may be evicted at all."""
+    """Yield steps that allow more disruptions in the budgets of evictable pods."""
     cost = asked.costs.of(step_costs.BUDGET)
     cluster = asked.subject.cluster
     movable = [cluster.pod_index[key] for key in sorted(asked.movable) if key in cluster.pod_index]

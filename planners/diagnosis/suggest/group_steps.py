@@ -124,7 +124,7 @@ def _next_wider(asked: Asked, key: str) -> str | None:
 
 
 def priority_steps(asked: Asked) -> Iterator[Step]:
-    """Yield one step to each priority at which the pods stand differently to others.
+    """Yield one step for each priority that changes the pods' rank relative to others.
 
     Of priorities that are the same in this the value of a PriorityClass is taken, else the lowest.
     """

@@ -40,7 +40,7 @@ class _InvalidName(ValueError):
 
 
 def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
-    """Return the commands, each once; a comment where there is none, for nodes that are to come."""
+    """Return the commands without duplicates; added nodes have no command and get a comment."""
     lines: dict[str, None] = {}
     for change in change_set.changes:
         try:
@@ -105,7 +105,7 @@ def _json(value: Any) -> str:
 
 
 def _tidy(value: Any) -> Any:
-    """Leave out what is empty in the items of lists; an empty selector selects everything, and stays."""
+    """Omit empty values in list items, except empty selectors, which select everything."""
     if isinstance(value, dict):
         return {key: _tidy(item) for key, item in value.items()}
     if isinstance(value, list):

@@ -1,8 +1,8 @@
 """The cheapest set of steps that nothing known rules out: one Boolean for each step of the menu.
 
-What a trial shows of one set of steps rules out others with it. A set is ruled out by a trial of another one
-if it takes no rule further than that did, and of some series (`exact`) takes the same step. The row of a
-trial is that some step of the set goes further, or that some of those series is at another level.
+The trial of one set of steps also rules out other sets: those that relax no rule further, and take the same
+step in certain series (`exact`). The trial's no-good cut requires that some step goes further, or that one of
+those series is at another level.
 
 Of sets that cost the same the one with fewer steps comes first, then the one whose steps go less far.
 """
@@ -47,7 +47,7 @@ class Master:
         return [taken for step, taken in self._taken.items() if step.series == series]
 
     def cheapest(self) -> tuple[Step, ...] | None:
-        """Return the cheapest set that is left, in the order of the menu; None where none is."""
+        """Return the cheapest remaining set, in the order of the menu; None if there is none."""
         result = cpsat.solve(self._solver, self._model, if_infeasible="proof")
         if result.infeasible:
             return None
@@ -77,7 +77,7 @@ class Master:
 
 
 def costs_by_kind(steps: Sequence[Step]) -> Counter[str]:
-    """Return what a set of steps costs, by kind."""
+    """Return the cost of a set of steps, by kind."""
     costs: Counter[str] = Counter()
     for step in steps:
         costs[step.kind] += step.cost

@@ -33,7 +33,7 @@ _KINDS: Final = {
 
 
 def pod_steps(asked: Asked) -> Iterator[Step]:
-    """Yield the steps, those that are alike for pods of several classes as one each."""
+    """Yield the steps, merging those that are equivalent for pods of several classes."""
     subject = asked.subject
     for info in subject.kinds:
         yield from _skews(asked, info)
@@ -48,7 +48,7 @@ def counted(asked: Asked, pods: Iterable[int], honours: Callable[[SpreadConstrai
 
 
 def honours_taints(constraint: SpreadConstraint) -> bool:
-    """Whether a constraint leaves out nodes whose taints a pod does not tolerate."""
+    """Whether a constraint excludes nodes whose taints a pod does not tolerate."""
     return constraint.taints_policy == "Honor"
 
 
@@ -96,7 +96,7 @@ def _lifting(asked: Asked, reason: Reason) -> Iterator[Step]:
 
 
 def _may_be_soft(info: PodInfo, index: int) -> bool:
-    """Whether no other constraint is a wish over the same key: the API server refuses a second one."""
+    """Whether no other soft constraint has the same key; the API server rejects a second one."""
     constraints = info.pod.spec.topology_spread_constraints
     key = constraints[index].topology_key if index < len(constraints) else ""
     return not any(item.topology_key == key and not item.is_hard for item in constraints)

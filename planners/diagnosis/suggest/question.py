@@ -1,10 +1,10 @@
-"""The least change that would help: the question from its words to its answer.
+"""The entry point of `suggest`: the cheapest change that would place a pod or group.
 
-1. The best plan of the round as it is: who runs or is placed in it may not be worse off after a change.
+1. The best plan of the unchanged round: a change may not harm the pods that it places or keeps running.
 2. The menu of steps of the pod, or of the group.
 3. A search for the cheapest sets of steps after which a best plan of the changed round places it.
 
-Of pods that are alike and are left out, one is asked about. Source: docs/suggest.md.
+Of equivalent unscheduled pods, only one is examined. Source: docs/suggest.md.
 """
 
 from __future__ import annotations
@@ -61,9 +61,8 @@ def suggest(
     Parameters
     ----------
     names : sequence of str or None
-        Waiting pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
-        out, those
-        that are alike as one.
+        Pending pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
+        unscheduled, with equivalent ones merged.
     search : SolveOptions
         `time_limit` is for everything.
     make : function
@@ -74,7 +73,7 @@ def suggest(
     Raises
     ------
     KubestowError
-        Where nothing of a name waits, or the round needs what is not supported.
+        If a name matches nothing pending, or the round needs an unsupported feature.
     """
     start = monotonic()
     if search.limits:
@@ -106,7 +105,7 @@ def suggest(
 def subjects_of(
     before: SolvedRound, names: Sequence[str] | None
 ) -> Iterator[tuple[Subject, tuple[str, ...]]]:
-    """Yield what is asked about, each with the keys of the pods that are like it."""
+    """Yield the subjects, each with the keys of its equivalent pods."""
     cluster = before.cluster
     if names is not None:
         for name in names:
@@ -186,7 +185,7 @@ class Question:
     seed : int
     alternatives : int
     found : Found
-        What is known so far.
+        The results so far.
     """
 
     before: Plan
@@ -232,7 +231,7 @@ class Question:
         return False
 
     def answer(self) -> Suggestions:
-        """Return what was found so far."""
+        """Return the results so far."""
         as_it_is = self.is_placed or any(not trial.steps for trial in self.found.trials)
         suggestions = () if as_it_is else tuple(self._suggestions())
         answer: SuggestAnswer = "nothing" if self.found.complete else "open"

@@ -1,7 +1,7 @@
 """Steps that lower requests, and how much can still be asked for.
 
-A step is on the menu at the least that may be left of a request. When it helps, the amount is raised; where
-that begins is a guess by free room alone, node by node, as the cluster stands. The guess decides nothing.
+A step is in the menu at the smallest allowed request. If it helps, the amount is raised, starting from an
+estimate based on each node's current free capacity. The estimate does not affect the result.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ def _lowering(asked: Asked, info: PodInfo) -> Iterator[Step]:
 
 
 def _amounts(asked: Asked, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
-    """Return what a pod asks for of a resource, and the fixed part: overhead and injected sidecars."""
+    """Return a pod's request for a resource, and its fixed part: overhead and injected sidecars."""
     row = asked.subject.cluster.resources.index(resource)
     wanted = Fraction(int(info.request[row]), _UNITS[resource][0])
     spec, injected = info.pod.spec, injected_containers(asked.snapshot, info.pod)
@@ -125,7 +125,7 @@ def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpe
 
 
 def likely_most(asked: Asked, request: Request, snapshot: Snapshot) -> int:
-    """Return the most of a resource, in units of its grid, with which the pods find free room.
+    """Return the largest request, in units of its grid, with which the pods fit in free capacity.
 
     Parameters
     ----------

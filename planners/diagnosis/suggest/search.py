@@ -1,8 +1,8 @@
 """The cheapest sets of steps that help, one after the other: proposals of a master, each tried on its round.
 
-The master knows all that trials have ruled out; its cheapest set that is left is tried next. The first that
-helps is the cheapest of all, as every cheaper one was ruled out by a proof. What rules out a set is widened
-before it is told: steps are added as long as the same proof still holds. Source: docs/suggest.md.
+The master problem holds the no-good cuts of all trials, and its cheapest remaining set is tried next. The
+first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Each cut is
+strengthened first, by adding steps while the same proof still holds. Source: docs/suggest.md.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Found:
-    """What a search has found.
+    """The results of a search.
 
     Attributes
     ----------
@@ -54,9 +54,9 @@ class Search:
     trials : Trials
     seed : int
     found : Found
-        Gets what is found as soon as it is.
+        Receives each result as soon as it is found.
     tell : function
-        Hears how many sets were tried.
+        Called with the number of sets tried.
     """
 
     def __init__(
@@ -161,7 +161,7 @@ class Search:
         return trial
 
     def _raised(self, trial: Trial, step: Step) -> Trial:
-        """Raise one request: first to the most that finds room at all, then, if need be, to what helps."""
+        """Raise one request: first to the largest amount that fits, then, if needed, to one that helps."""
         assert step.request is not None
         best = trial
 

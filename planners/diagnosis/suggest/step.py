@@ -1,4 +1,4 @@
-"""A step: one item of the menu of changes, and what is known of it without a search."""
+"""A step: one item of the menu of changes, with the properties that need no search."""
 
 from __future__ import annotations
 
@@ -26,30 +26,30 @@ class Step:
     Attributes
     ----------
     kind : str
-        What sort of step it is, by which it is priced (`models.inputs.step_costs`).
+        The kind of step, which determines its cost (`models.inputs.step_costs`).
     object : str
         Whose field changes: kind and name of the object.
     text : str
-        What changes, in words.
+        A description of the change.
     cost : int
     series : str
-        What is changed: of the steps of one series at most one is taken, and each takes its rule further than
-        those before it.
+        The rule that is changed. At most one step of a series is taken, and each relaxes its rule further
+        than the previous ones.
     level : int
         The place in the series, from 1 on.
     own : bool
-        Whether nothing but the subject's own rules change: plans that leave it out stay what they are.
+        Whether only the subject's own rules change, so that plans without it are unaffected.
     lift : function or None
         From the round to the changed round, where fields of objects change.
     change : Change or None
         The change itself, where something else does.
     counts : bool
-        Whether the step may also take something away from a pod: it changes what a spread constraint, an
-        affinity term or a budget counts.
+        Whether the step may also harm a pod, by changing the pods that a spread constraint, an affinity term
+        or a budget counts.
     counts_for_it : bool
-        Whether it may do so to the subject, as far as other pods that wait are left out of it.
+        Whether it may harm the subject, ignoring other pending pods.
     request : Request or None
-        What a lowered request can be, between the least and what it is.
+        The range of a lowered request, between its minimum and its current value.
     """
 
     kind: str
@@ -78,7 +78,7 @@ class Request:
     unit : Fraction
         The grid on which amounts are tried, in cores or bytes.
     least, most : int
-        In units: the least that is left of it, and the largest amount that is smaller than what it is.
+        In units: the smallest allowed amount, and the largest amount below the current one.
     """
 
     pod: int
@@ -90,7 +90,7 @@ class Request:
 
 @dataclass(frozen=True, eq=False)
 class Profile:
-    """A set of steps by series: how far each rule is taken, 0 where it stays."""
+    """A set of steps by series: how far each rule is relaxed, 0 if it is unchanged."""
 
     levels: Mapping[str, int]
 
@@ -125,13 +125,13 @@ class Menu:
 
     @property
     def series(self) -> dict[str, Step]:
-        """One step of each series: all of a series are alike in what they touch."""
+        """One step of each series; all steps of a series affect the same things."""
         return {step.series: step for step in self.steps}
 
 
 @dataclass(frozen=True, eq=False)
 class Asked:
-    """What a menu is made from.
+    """The inputs from which a menu is built.
 
     Attributes
     ----------
@@ -161,6 +161,6 @@ class Asked:
         return f"Pod {listed(pods)}"
 
     def levels(self, template: Step, cost: int, texts: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
-        """Yield the steps of a series, each dearer than the one before by the same cost."""
+        """Yield the steps of a series, with the cost increasing by a constant amount."""
         for level, (text, lift) in enumerate(texts, start=1):
             yield replace(template, cost=cost * level, level=level, text=text, lift=lift)

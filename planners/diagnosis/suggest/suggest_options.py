@@ -1,4 +1,4 @@
-"""What is asked of `kubestow suggest`."""
+"""The options of `kubestow suggest`."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class SuggestOptions:
-    """What is asked.
+    """The options of a search for suggestions.
 
     Attributes
     ----------
     alternatives : int
         How many suggestions are wanted at most.
     others_may_wait : bool
-        Whether pods may be left out or evicted that the best plan before a change places or leaves.
+        Whether a change may displace pods that the previous best plan places or keeps running.
     costs : StepCosts
     node_groups : tuple of mapping
         Node groups of which nodes can be added; none for copies of nodes of the input.

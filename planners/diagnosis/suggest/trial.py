@@ -1,14 +1,14 @@
-"""One set of steps tried out: the changed round, and whether its best plan places the pods.
+"""The trial of one set of steps: the changed round, and whether its best plan places the pods.
 
-A set of steps *helps* if a best plan of the changed round places the subject, and leaves none of the pods
-worse off that ran or were placed in the best plan before (unless others may wait). Three facts rule it out,
-and each of them rules out other sets as well (`Trial.exact`):
+A set of steps *helps* if a best plan of the changed round places the subject, and harms no pod that the
+previous best plan placed or kept running (unless others may wait). Three findings rule a set out, and may
+rule out other sets too (`Trial.exact`):
 
-- no plan places the subject without taking from those pods: nor does one after fewer steps, as more steps
-  take nothing from a plan, but for steps that change what is counted (`Step.counts`);
-- no best plan places the subject: with fewer of its *own* steps neither. A plan that leaves the subject out
-  is a plan of both rounds, and one that places it after fewer steps is one after all of them;
-- the best plans that place it take from others: this says nothing of other sets.
+- No plan places the subject without harming those pods. Then none does with fewer steps, because extra steps
+  never invalidate a plan, except for steps that change the pods that a rule counts (`Step.counts`).
+- No best plan places the subject. Then none does with fewer of its *own* steps: a plan without the subject
+  is valid in both rounds, and one that places it with fewer steps is also valid with all of them.
+- The best plans that place it harm other pods. This implies nothing about other sets.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _LEAST = 0.2
 
 
 class Outcome(Enum):
-    """What a trial shows."""
+    """The conclusion of a trial."""
 
     HELPS = "helps"
     NO_ROOM = "no room"
@@ -57,7 +57,7 @@ class Outcome(Enum):
 class Room(Enum):
     """Whether any plan places the pods in question.
 
-    `NEVER` is so whatever the others that wait do, `NONE` as they are.
+    `NEVER` holds regardless of the other pending pods; `NONE` holds for them as they are.
     """
 
     SOME = "some"
@@ -68,7 +68,7 @@ class Room(Enum):
 
 @dataclass(frozen=True, eq=False)
 class Trial:
-    """What became of a set of steps.
+    """The result of trying a set of steps.
 
     Attributes
     ----------
@@ -82,7 +82,7 @@ class Trial:
     proven : bool
         Whether the plan is proven to be a best one.
     room : Room
-        What is known without the whole round.
+        The conclusion reached without solving the whole round.
     """
 
     steps: tuple[Step, ...]
@@ -159,8 +159,9 @@ class Trials:
     def room(self, steps: Sequence[Step]) -> Room:
         """Ask whether any plan of the changed round places the subject and evicts none that may not be.
 
-        Whether the API server takes the changes is not asked. What is known of other sets is used: where
-        one has room, so has each that goes further, and takes the same of the steps that count.
+        This does not check whether the API server accepts the changes. Results for other sets are reused: if
+        the pods fit under one set, they fit under each set that goes further and has the same steps with
+        `counts`.
         """
         profile = Profile.of(steps)
         listed = self._menu.issuperset(steps)
@@ -219,7 +220,7 @@ class Trials:
         return trial(Outcome.NOT_BEST, self._not_own)
 
     def _round(self, changes: ChangeSet) -> Snapshot | None:
-        """Return the changed round; None where the API server refuses the changes."""
+        """Return the changed round; None if the API server refuses the changes."""
         try:
             changed = self._make(self._snapshot, changes)
         except KubestowError:
@@ -259,7 +260,7 @@ class Trials:
 
 
 def _compared(best: Plan, forced: Plan) -> bool | None:
-    """Return whether a plan with other tiers first is a best plan; None where that is not proven."""
+    """Return whether a plan with other tiers first is a best plan; None if that is not proven."""
     theirs = [tier for tier in forced.tiers if tier.name not in (KEPT, ASKED)]
     for ours, other in zip(best.tiers, theirs, strict=True):
         if ours.value != other.value:

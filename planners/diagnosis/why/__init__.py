@@ -1,1 +1,1 @@
-"""Why a pod or a pod group waits: what placing it would cost, or a minimal core of reasons with its proof."""
+"""Why a pod or pod group is pending: the cost of placing it, or a minimal core of reasons with its proof."""

@@ -28,5 +28,5 @@ class Clock:
         self.deadline = Deadline.after(options.time_limit)
 
     def options(self, share: float = 1.0) -> SolveOptions:
-        """Return the options of a step that may take a share of what is left."""
+        """Return the options for a step that may use a share of the remaining time."""
         return replace(self._options, time_limit=max(share * self.deadline.remaining, LEAST))

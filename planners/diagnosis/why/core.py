@@ -1,12 +1,11 @@
 """A minimal core of reasons: rules that together keep a pod waiting, none of which is needless.
 
-A set of reasons is a core if no admissible plan places the pod while they stand, all other reasons being
-lifted. It is minimal if lifting any one of them, the others standing, makes the pod placeable. Reasons are
-given up one after another as long as what is left is a core. Lifting a rule may also make a pod *less*
-placeable (a node that a selector kept out now takes part in a spread constraint's count), so each reason that
-is left is asked about once more in the end, against the core as it is then. Its witness is the plan
-of the round in which it alone is lifted, if there is one, else that of the round in which all that is not in
-the core is lifted as well.
+A set of reasons is a core if no admissible plan places the pod while they apply and all other reasons are
+lifted. It is minimal if lifting any one of them makes the pod placeable. Reasons are dropped one at a time
+while the rest remains a core. Lifting a rule may also make a pod *less* placeable (a node that a selector
+excluded now counts in a spread constraint), so each remaining reason is checked again at the end, against the
+final core. Its witness is the plan of the round in which it alone is lifted, if there is one, or else that of
+the round in which all reasons outside the core are also lifted.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Witness(NamedTuple):
-    """The answer to a round without one reason of a core, and whether all others stand there.
+    """The answer for a round without one reason of a core, and whether all other reasons apply in it.
 
     Otherwise only those of the core do.
     """
@@ -44,12 +43,12 @@ COUNTING_DOMAINS = ("topologySpread", "podAffinity", "terminating")
 
 @dataclass(frozen=True, eq=False)
 class Core:
-    """What keeps a pod waiting.
+    """The reasons that keep a pod pending.
 
     Attributes
     ----------
     reasons : tuple of Reason
-        The core; empty where no plan places the pod although every listed reason is lifted.
+        The core; empty if no plan places the pod although every listed reason is lifted.
     witnesses : tuple of Witness
         For each reason, the plan without it.
     proven : bool
@@ -103,7 +102,7 @@ class CoreSearch:
         self.reasons = tuple(reasons)
         self._clock = Clock(options)
         self._known: dict[frozenset[int], Answer] = {}
-        # Where nothing is counted by domains, to lift a rule never makes a pod less placeable.
+        # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in COUNTING_DOMAINS for reason in reasons)
 
     @property
@@ -118,7 +117,7 @@ class CoreSearch:
         return self.run([reason for reason in self.reasons if reason in start], known=True)
 
     def run(self, standing: list[Reason], *, known: bool = False) -> Core:
-        """Make a core minimal; `known` where it needs no proof that it is one."""
+        """Make a core minimal; `known` means that it is already proven to be a core."""
         first = tuple(standing)
         if not known:
             standing = self._halve(standing)
@@ -140,7 +139,7 @@ class CoreSearch:
         return Core(tuple(standing), answers, proven, len(self._known))
 
     def _witness(self, reason: Reason, less: Sequence[Reason]) -> Witness | None:
-        """Return the answer without a reason, None where it is needless: what is left is a core."""
+        """Return the answer without a reason; None if the reason is redundant, as the rest is a core."""
         alone = self.ask([item for item in self.reasons if item is not reason])
         if alone.verdict is Verdict.YES and self.monotone:
             return Witness(alone, alone=True)
@@ -150,7 +149,7 @@ class CoreSearch:
         return Witness(alone, alone=True) if alone.verdict is Verdict.YES else Witness(answer, alone=False)
 
     def _halve(self, standing: list[Reason]) -> list[Reason]:
-        """Give up many reasons at once where that leaves a core: few rules of a round matter to one pod."""
+        """Drop many reasons at once if a core remains, since few rules of a round affect one pod."""
         size = len(standing) // 2
         while size > 1:
             for first in range(0, len(standing), size):
@@ -164,7 +163,7 @@ class CoreSearch:
         return standing
 
     def ask(self, standing: Collection[Reason]) -> Answer:
-        """Ask whether the pods can be placed while only these reasons stand."""
+        """Decide whether the pods can be placed while only these reasons apply."""
         kept = frozenset(map(id, standing))
         if kept not in self._known:
             gone = [reason for reason in self.reasons if id(reason) not in kept]

@@ -1,9 +1,9 @@
 """Other minimal cores: further sets of rules that keep a pod waiting, each by itself.
 
-Every core but those that are known leaves out one rule of each known one. So rules are chosen, one of each
-known core, and given up; if what is left still keeps the pod waiting, a core is in it that is new. All
-choices are tried, those of the fewest rules first (R. Reiter, A theory of diagnosis from first principles,
-Artificial Intelligence 32, 1987). Each core is minimal by the same test as the first.
+Every unknown core omits at least one rule of each known core. So one rule of each known core is chosen and
+lifted; if the remaining rules still keep the pod pending, they contain a new core. All choices are tried,
+smallest first (R. Reiter, A theory of diagnosis from first principles, Artificial Intelligence 32, 1987).
+Each core is minimised by the same test as the first.
 """
 
 from __future__ import annotations

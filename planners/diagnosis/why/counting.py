@@ -1,8 +1,8 @@
 """Counting proofs: why no plan places a pod, node by node, in sums that anyone can add up.
 
-For each node one reason of the core is enough: a mark of the node that keeps the pod away, or an amount that
-cannot be free there in any plan. The most that can ever be free is what the node offers less what stays: the
-running pods that no preemptor of the round may evict. Nothing here knows a solver or an encoder.
+For each node one reason of the core is enough: a property of the node that excludes the pod, or an amount
+that cannot be free there in any plan. The most that can ever be free is the node's allocatable less the
+running pods that no preemptor of the round may evict. This module uses no solver or encoder.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ BEARING = ("preemptionPolicy", "guard", "budget", "terminating")
 
 @dataclass(frozen=True, eq=False)
 class Staying:
-    """What stays on the nodes in every plan, as far as some reasons stand.
+    """The pods that stay on their nodes in every plan, while some reasons apply.
 
     Attributes
     ----------
     pods : tuple of int
         Running pods that no pod of the round may evict.
     held : int[R, N]
-        What they use.
+        Their resource usage.
     count : int64[N]
         How many they are.
     """
@@ -56,11 +56,11 @@ class Staying:
 
 
 def staying(subject: Subject, standing: Collection[Reason]) -> Staying:
-    """Return what no preemptor of the round may evict while some reasons stand and the others do not."""
+    """Return the pods that no preemptor of the round may evict while only the given reasons apply."""
     cluster = subject.cluster
     kinds = {reason.kind for reason in standing}
     own = set(subject.pods)
-    # A pod of the round that is asked about may evict unless its policy stands; others as they are.
+    # A pod in question may preempt unless its policy is among the reasons; other pods keep their policy.
     able = [
         info.priority
         for i in {*cluster.pending, *own}
@@ -92,7 +92,7 @@ def staying(subject: Subject, standing: Collection[Reason]) -> Staying:
 
 
 def rejected(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
-    """Return the nodes that a reason keeps a pod from in every plan, bool[N]; None where it is not known."""
+    """Return the nodes that a reason excludes for a pod in every plan, bool[N]; None if unknown."""
     judge = _JUDGES.get(reason.kind)
     if reason.kind in EVERYWHERE:
         return np.ones(subject.cluster.n_nodes, dtype=np.bool_)

@@ -1,7 +1,7 @@
 """Counting proofs with other pods: nodes that affinity, its contrary or a spread constraint rule out.
 
-What is counted errs on the side of the pod: others that wait may come to any domain, whoever may be evicted
-may be gone, and nodes may take part in a count that a lifted rule keeps out of it.
+Counts err in the pod's favour: other pending pods may go to any domain, evictable pods may be gone, and nodes
+may join a count from which a lifted rule excluded them.
 
 Let c be a spread constraint, `low[d]` the pods that it counts and that stay on nodes of domain d that take
 part now, `high[d]` all running ones of d on any node, and `w` those that wait. In every plan, whatever other
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def lacks_company(subject: Subject, reason: Reason) -> Bools:
-    """Return the nodes where no pod that a term of the pod's affinity looks for runs or can come; bool[N]."""
+    """Return the nodes where no pod matching an affinity term of the pod runs or can be placed; bool[N]."""
     cluster, info = subject.cluster, subject.infos[0]
     term = info.terms.required_affinity[reason.facts["term"]]
     ids = cluster.domains(term.topology_key).ids
@@ -67,7 +67,7 @@ def _waiting(subject: Subject) -> list[int]:
 
 @dataclass(frozen=True, eq=False)
 class SpreadBounds:
-    """What a spread constraint of a pod counts at least, and its minimum at most.
+    """Lower bounds on a spread constraint's domain counts, and an upper bound on their minimum.
 
     Attributes
     ----------

@@ -1,7 +1,8 @@
-"""Where a group could start: for each domain, at most how many members have room, and how many it needs.
+"""Domains in which a group could start: an upper bound on the members that fit, and the number needed.
 
-The room is counted by resource, node by node, from what can ever be free there: it is never too little. A
-domain with room enough may still be too small in the end (constraints between pods); one without is.
+Capacity is counted by resource, node by node, from the most that can ever be free, so it is never
+underestimated. A domain with enough capacity may still fail on constraints between pods; one without enough
+always fails.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 ANYWHERE = "(the whole cluster)"
 
 MARKS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity", "volumeReach")
-"""Kinds of reasons by which a node takes no member at all, if they hold for all members."""
+"""Kinds of reasons that exclude a node for the whole group, if they hold for all members."""
 
 
 def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
@@ -34,9 +35,9 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
     Returns
     -------
     list of dict
-        `key`, `domain`, `needed` (minCount), `running` (members there), `room` (for how many waiting members
-        at most; none where members stay elsewhere), `short` (how many are missing, of one newcomer at least;
-        0 where counting leaves room), `limitedBy` (the resource that leaves room for the fewest, or null).
+        `key`, `domain`, `needed` (minCount), `running` (members there), `room` (the most pending members that
+        fit; none if members stay elsewhere), `short` (the shortfall, with at least one new member required; 0
+        if counting shows none), `limitedBy` (the most limiting resource, or null).
     """
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:
@@ -50,7 +51,7 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
 
 
 def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] | None:
-    """Return the proof that no domain of some required key has room for a gang, as a JSON value, or None."""
+    """Return a JSON proof that a gang fits in no domain of some required key, or None."""
     rows = domain_counts(subject, core)
     kinds = {reason.kind for reason in core}
     if "minCount" not in kinds and not (group_runs(subject) and "topology" in kinds):
@@ -63,7 +64,7 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
 
 
 def covering_of_group(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
-    """Return reasons while which no domain has room for a gang by counting, none needless for that; or None.
+    """Return a minimal set of reasons under which counting excludes every domain for a gang, or None.
 
     They are given up in the order of the list, as a core is.
     """
@@ -78,7 +79,7 @@ def covering_of_group(subject: Subject, reasons: Sequence[Reason]) -> list[Reaso
 
 
 def group_runs(subject: Subject) -> bool:
-    """Whether members of the group run already: then one newcomer is enough to be counted for."""
+    """Whether members of the group already run, so that counting for one new member is enough."""
     return subject.group is not None and bool(subject.group.running)
 
 
@@ -112,7 +113,7 @@ def _rows(
 
 
 def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[Ints, list[Ints]]:
-    """Return for how many members each node has room at most, int64[N], and by each resource alone."""
+    """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
     cluster = subject.cluster
     wanted = {
         (reason.facts["resource"], reason.facts["wanted"]) for reason in core if reason.kind == "request"
@@ -143,7 +144,7 @@ def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[I
 
 
 def _limit(resources: Sequence[str], by_resource: Sequence[Ints], inside: Any, most: int) -> str | None:
-    """Return the resource by which the fewest members have room in a domain; None where none limits them."""
+    """Return the resource that most limits the members in a domain; None if none limits them."""
     sums = [(int(alone[inside].sum()), r) for r, alone in enumerate(by_resource)]
     fewest, r = min(sums, default=(most, 0))
     return resources[r] if fewest < most else None

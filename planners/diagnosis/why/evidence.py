@@ -1,4 +1,4 @@
-"""What an answer carries so that others can replay it: steps, and the devices that they allocate."""
+"""The evidence with which others can replay an answer: steps, and the devices that they allocate."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def evidence_of(plan: Plan) -> dict[str, Any]:
-    """Return what a replay of a plan needs."""
+    """Return the data needed to replay a plan."""
     return {
         "steps": [step.model_dump(by_alias=True) for step in plan.steps],
         "allocations": list(plan.allocations),
@@ -22,7 +22,7 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
 
 
 def placement(answer: Answer) -> dict[str, Any]:
-    """Return where the plan of an answer places the asked pods, whom it evicts, and its evidence."""
+    """Return the placements of the pods in question, the victims and the evidence of an answer's plan."""
     placed, evicted, evidence = _placement(answer)
     return {"placed": placed, "evicted": evicted, "evidence": evidence}
 

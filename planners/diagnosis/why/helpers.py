@@ -1,13 +1,13 @@
-"""Which others that wait could help a pod to a place.
+"""The other pending pods that could help to place a pod.
 
-A plan that places the pod stays one without the others that none of its pods needs: to leave others out is
-admissible, and takes nothing from a filter but what it looks for. One pod needs another where that
+A plan that places the pod remains valid without the pods that none of its pods needs: leaving pods
+unscheduled is admissible, and only affects filters that look for them. One pod needs another if the other
 
-- is what a term of its affinity or the minimum of its spread constraint counts;
-- has a claim with it, to devices or to a volume;
-- may evict what the pod may not evict itself and what stands in its way.
+- is counted by a term of its affinity or by the minimum of its spread constraint;
+- shares a ResourceClaim or PersistentVolumeClaim with it;
+- may evict a blocking pod that the pod may not evict itself.
 
-The helpers are closed under needing: what a helper needs is one, and groups come whole.
+The set of helpers is closed: it includes every pod that a helper needs, and whole groups.
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ class _Needs:
         ]
 
     def _evicting(self, i: int) -> list[int]:
-        """Return the pods that may evict what stands in a pod's way and what it may not evict itself."""
+        """Return the pods that may evict blocking pods that the given pod may not evict itself."""
         pods = self._pods
         own = pods[i].priority if pods[i].preempts else None
         reach = max((pods[j].priority for j in self._able), default=None)

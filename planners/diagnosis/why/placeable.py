@@ -1,9 +1,9 @@
 """Whether any admissible plan places a pod, or starts a group.
 
-Not placing other pods is admissible, so the pod is asked about alone first, beside the running pods: the
-framework's cycle often finds a place at once (`witness`), else the round of the pod alone is searched. Others
-that wait are added only where they could help (`helpers`); where none could, the answer without them is the
-answer.
+Leaving other pods unscheduled is admissible, so the pod is first considered alone with the running pods. The
+framework's cycle often finds a place at once (`witness`); otherwise the round of the pod alone is searched.
+Other pending pods are added only if they could help (`helpers`); if none could, the answer without them is
+final.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, eq=False)
 class Answer:
-    """An answer, and what shows it.
+    """An answer and its evidence.
 
     Attributes
     ----------
@@ -160,7 +160,7 @@ def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -
 
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Answer:
-    """Return the answer YES if every step passes the filters once more; a plan that fails shows nothing."""
+    """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
     run = follow(cluster, outcome.moves, outcome.allocations)
     valid = (
         not (run.fault or next(inadmissible(cluster, outcome.moves), ""))

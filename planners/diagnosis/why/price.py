@@ -1,7 +1,7 @@
-"""What it costs others that a placeable pod is placed: the best plan beside the best one that places it.
+"""The cost to other pods of placing a pod: the best plan compared with the best one that places it.
 
-The first tier in which the two differ is the cost. It is proven where both plans are proven as far as that
-tier; where time was out before, the bound of the second plan may still show that there is some cost.
+The cost is the first tier in which the two differ. It is proven if both plans are proven up to that tier. If
+time ran out earlier, the second plan's bound may still show that there is a cost.
 """
 
 from __future__ import annotations
@@ -23,20 +23,20 @@ if TYPE_CHECKING:
     from .placeable import Answer
 
 _FIRST = 0.55
-"""The best plan's share of the time; the other has what is left."""
+"""The best plan's share of the time; the other plan gets the rest."""
 
 
 def price(
     snapshot: Snapshot, answer: Answer, clock: Clock, progress: ProgressCallback | None
 ) -> dict[str, Any]:
-    """Return what becomes of a placeable pod in the best plan, or what it costs that it is placed.
+    """Return a placeable pod's outcome in the best plan, or the cost of placing it.
 
     Parameters
     ----------
     snapshot : Snapshot
         The round, with the pods as `asked`.
     answer : Answer
-        A plan that places one of them: the answer where no time is left.
+        A plan that places one of them, used as the answer if no time is left.
     clock : Clock
         The time of the whole question.
 
@@ -100,10 +100,10 @@ def _cost(
 
 
 def difference(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
-    """Write the tier that differs first, and what is certain about the difference.
+    """Describe the first tier that differs, and how much of the difference is proven.
 
-    A bound holds given the values of the tiers above. Where these are proven, every plan that places the pods
-    loses in one of them or keeps to the bound of the second plan.
+    A bound holds given the values of the tiers above. If these are proven, every plan that places the pods is
+    worse in one of them or respects the second plan's bound.
     """
     before, after = tiers[k]
     above = all(one.proven and other.proven for one, other in tiers[:k])

@@ -1,8 +1,8 @@
-"""Why a pod or a group waits: the question from its words to its answer.
+"""The entry point of `explain --why`: why a pod or a group is pending.
 
-1. Counting: marks of nodes and sums that no plan can change. It is quick, whatever the size of the round.
+1. Counting: node properties and totals that no plan can change. This is quick for a round of any size.
 2. Can any plan place it? If not, a minimal core of reasons.
-3. If one can, that is told; then what it costs others is looked for in the time that is left (`price`).
+3. If one can, report that, then compute the cost to other pods in the remaining time (`price`).
 """
 
 from __future__ import annotations
@@ -52,15 +52,15 @@ def why(
     Parameters
     ----------
     name : str
-        `namespace/name` of a waiting pod or of a pod group, or the name alone where it is the only one.
+        `namespace/name` of a pending pod or of a pod group, or the name alone if it is unique.
     options : SolveOptions, optional
         `time_limit` is that of the whole answer.
     told : callable, optional
-        Hears, as an answer of its own, that there is a place, before it is known what that costs others.
+        Called with a preliminary answer once the pod is known to be placeable, before its cost is known.
     headline : bool
         Whether that is enough.
     cores : int
-        How many minimal sets of rules to name, where no plan places it.
+        How many minimal sets of rules to report if no plan places it.
 
     Returns
     -------
@@ -70,7 +70,7 @@ def why(
     Raises
     ------
     KubestowError
-        Where nothing of that name waits.
+        If nothing of that name is pending.
     """
     options = options or SolveOptions()
     clock = Clock(options)
@@ -136,9 +136,9 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
 
 
 def _by_itself(asked: Snapshot, subject: Subject, clock: Clock) -> dict[str, Any]:
-    """Answer for the pods beside what runs, where it is open what others that wait could do for them.
+    """Answer with only the running pods present, if the effect of other pending pods is undecided.
 
-    Where they have a place there, the whole round has it as well: then the core is empty.
+    If the pods can be placed there, they can in the whole round too, and the core is empty.
     """
     unit = frozenset(subject.cluster.pods[i].key for i in together(subject.cluster, subject.pods))
     kept = tuple(pod for pod in asked.pods if pod.spec.node_name or pod.key in unit | subject.keys)

@@ -1,4 +1,4 @@
-"""What a topology spread constraint counts in the input: pods by domain, and where the minimum is."""
+"""The counts of a topology spread constraint in the input: pods by domain, and the minimum's location."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     Raises
     ------
     KubestowError
-        Where it is neither, or where no member of the group waits.
+        If it is neither, or if no member of the group waits.
     """
     here = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
     named = [group for group in groups(cluster) if name in (group.key, group.name)]
@@ -47,7 +47,7 @@ def group_subject(cluster: Cluster, group: Group) -> Subject:
     Raises
     ------
     KubestowError
-        Where none waits.
+        If none waits.
     """
     waiting = _waiting(cluster, f"PodGroup {group.key}", group.members)
     return Subject(cluster, f"PodGroup {group.key}", waiting, group, whole=True)

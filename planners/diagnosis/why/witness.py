@@ -1,8 +1,8 @@
 """A plan that places a pod or a group, found without a search: by itself, by evictions, or after another pod.
 
-The framework's own cycle says where a pod fits and whom it would evict. Where that is not enough, one of the
-others that wait may come first: one that the pod wants beside it, or one that may evict whom it may not.
-Nothing that is found here is believed before it is replayed, and nothing follows where nothing is found.
+The framework's own cycle finds a pod's node and victims. If that fails, another pending pod may be placed
+first: one that the pod needs nearby, or one that may evict pods that it may not. Every plan found here is
+replayed before it is used, and finding none proves nothing.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _DOMAINS: Final = 16
 
 
 def by_themselves(cluster: Cluster, unit: Sequence[int]) -> Iterator[Outcome]:
-    """Yield plans in which pods go where they fit, one after another, after evictions where it needs them.
+    """Yield plans that place the pods one after another, with evictions if needed.
 
     Parameters
     ----------
@@ -64,7 +64,7 @@ def by_themselves(cluster: Cluster, unit: Sequence[int]) -> Iterator[Outcome]:
 
 
 def _domains(cluster: Cluster, unit: Sequence[int], group: Group, free: Any) -> Iterator[Bools]:
-    """Yield the common domains of a group's keys with room for the group in what is free; bool[N]."""
+    """Yield the common domains of a group's keys with enough free capacity for it; bool[N]."""
     ids = np.stack([cluster.domains(key).ids for key in group.topology_keys])
     free = np.maximum(free, 0)
     masks = [framework_for(cluster, i).static_mask(i) for i in unit]
@@ -117,7 +117,7 @@ class _Trial:
         self._spared = spared(cluster)
 
     def with_steps(self, victims: Sequence[int], bindings: Sequence[tuple[int, int]]) -> Outcome | None:
-        """Return the plan in which some leave and others come; None where one of them does not fit."""
+        """Return the plan with the given evictions and placements; None if a pod does not fit."""
         cluster, state = self._cluster, self._initial.copy()
         moves: list[Move] = []
         chosen: dict[str, Allocation] = {}
@@ -138,7 +138,7 @@ class _Trial:
         return derive_nominations(cluster, self._initial, moves, chosen)
 
     def in_turn(self, unit: Sequence[int], inside: Bools, *, evicting: bool) -> Iterator[Outcome]:
-        """Yield the plan in which each pod goes where it fits after those before it, if any does."""
+        """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
         cluster, state = self._cluster, self._initial.copy()
         ledger, gone, bindings = Ledger(cluster), list[int](), list[tuple[int, int]]()
         bound = set[int]()
@@ -154,7 +154,7 @@ class _Trial:
             if node < 0 and evicting:
                 node, victims = self._evicting(state, i, inside, ledger)
                 if not bound.isdisjoint(victims):
-                    return  # no plan evicts whom it binds
+                    return  # no plan evicts a pod that it binds
                 for v in victims:
                     state.remove(v)
                 gone += victims
@@ -168,7 +168,7 @@ class _Trial:
             yield plan
 
     def _evicting(self, state: State, i: int, inside: Bools, ledger: Ledger) -> tuple[int, tuple[int, ...]]:
-        """Return a node for a pod and whom it evicts there; -1 where it finds none."""
+        """Return a node for a pod and its victims there; -1 if there is none."""
         framework = framework_for(self._cluster, i)
         if inside.all():
             cycle = schedule_one(framework, state, i, ledger)
@@ -183,12 +183,12 @@ class _Trial:
         return -1, ()
 
     def add_freed(self, free: Any, first: int) -> None:
-        """Add to what is free on each node, int[R, N], what those use that a pod may evict."""
+        """Add the usage of a pod's possible victims to each node's free capacity, int[R, N]."""
         for v in self._below(first):
             free[:, self._cluster.pods[v].initial_node] += self._cluster.usage[v]
 
     def then_anywhere(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
-        """Yield the plan in which one pod is bound to a node and another to where it then fits."""
+        """Yield the plan that binds one pod to a given node and another to any node that then fits."""
         framework, state = framework_for(self._cluster, first), self._initial.copy()
         state.place(first, node, framework.reserve(state, first, node))
         nodes = framework_for(self._cluster, pod).bindable(state, pod)
@@ -196,7 +196,7 @@ class _Trial:
             yield plan
 
     def roomy_after(self, first: int, pod: int) -> list[int]:
-        """Return the nodes with room for both once all that the first may evict are gone; most room first."""
+        """Return the nodes that fit both once the first pod's possible victims are gone; emptiest first."""
         cluster, pods = self._cluster, self._cluster.pods
         free = cluster.allocatable - self._initial.requested
         self.add_freed(free, first)
@@ -207,7 +207,7 @@ class _Trial:
         return [int(n) for n in np.flatnonzero(fits)]
 
     def _below(self, first: int) -> list[int]:
-        """Return whom a pod may evict, whatever the budgets say."""
+        """Return the pods that a pod may evict, ignoring budgets."""
         pods, kept, priority = self._cluster.pods, self._spared, self._cluster.pods[first].priority
         return [
             v
@@ -218,7 +218,7 @@ class _Trial:
         ]
 
     def on_one_node(self, first: int, pod: int, node: int) -> Iterator[Outcome]:
-        """Yield the plan in which both go to a node that the first makes room on, with as few gone as fit."""
+        """Yield the plan that places both on a node where the first preempts, with the fewest victims."""
         pods = self._cluster.pods
         gone = [v for v in self._below(first) if pods[v].initial_node == node]
         steps = [(first, node), (pod, node)]

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def of_moves(
     snapshot: Snapshot, moving: Moving, *, drain: bool = False, admit: bool = False
 ) -> Iterator[str]:
-    """Yield what is assumed about the pods that may move, and the cluster around them."""
+    """Yield the assumptions about the movable pods and the cluster around them."""
     cluster, allowances, owners = moving.cluster, moving.rules.allowances, Owners(snapshot)
     pods = [cluster.pods[i].pod for i in moving.replacement]
     yield from about(
@@ -62,7 +62,7 @@ def of_moves(
 
 
 def of_drain(snapshot: Snapshot, task: Task, *, possible: bool) -> Iterator[str]:
-    """Yield what a drain's verdict assumes."""
+    """Yield the assumptions of a drain's verdict."""
     if not possible:
         yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"
     yield from of_moves(snapshot, task.moving, drain=True)

@@ -1,6 +1,6 @@
 """Moves in batches: as many pods leave as the budgets let, and all are bound before the next leave.
 
-A batch stands only if every replacement in it passes on some node; otherwise it is taken back, and those that
+A batch is kept only if every replacement in it passes on some node; otherwise it is undone, and those that
 passed are tried without the others.
 """
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 
 class Batches:
-    """Moves that are carried out in a state as they are decided.
+    """Moves that are applied to a state as they are decided.
 
     Attributes
     ----------
     state : State
-        Where the moves end; it is the caller's, or a copy of it where a batch was taken back.
+        The state after the moves: the caller's, or a copy of it if a batch was undone.
     changes : list
         The steps so far.
     """
@@ -38,7 +38,7 @@ class Batches:
         self.changes: list[Change] = []
         self._moving = moving
         self._choose = choose
-        # What is bound beside pods does not come undone by taking pods away.
+        # Removing pods does not undo the other bindings made with them.
         self._undone_by_copy = state.volumes is not None or state.claims is not None
         self._start = state.copy() if self._undone_by_copy else None
         self._homes: list[int] = []
@@ -57,7 +57,7 @@ class Batches:
             allowed = self._allowances.batch(self.state, waiting)
             done = self._batch(allowed)
             if whole and len(done) < len(allowed):
-                # Once more, now that the others have moved.
+                # Try again, now that the others have moved.
                 late = frozenset(done)
                 done = [*done, *self._batch([pod for pod in allowed if pod not in late])]
                 if len(done) < len(allowed):
@@ -109,7 +109,7 @@ class Batches:
         )
 
     def _try(self, batch: Sequence[int]) -> dict[int, int]:
-        """Let a batch leave and bind who passes; that stands only where all do. Return who passes."""
+        """Evict a batch and bind its replacements, keeping it only if all pass; return those that do."""
         moving, state = self._moving, self.state
         before = state.copy() if self._undone_by_copy else None
         homes = {pod: int(state.node_of[pod]) for pod in batch}

@@ -1,4 +1,4 @@
-"""What opens a budget that allows no disruption: the least change of each field that does.
+"""Remedies for a budget that allows no disruption: the smallest sufficient change of each field.
 
 Each is tried with the disruption controller's own sums (`models.kubernetes.budgets`).
 """

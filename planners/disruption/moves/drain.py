@@ -1,10 +1,10 @@
 """`kubestow drain`: an order in which nodes become empty and no budget breaks, or a proof that none exists.
 
-1. What no order can change: pods that may not move, budgets that allow nothing, sums of room.
-2. An order: greedy, by the round's best plan, or as the drain by name happens to go.
-3. Where none was found: whether all pods have a place at all; all orders, if they are few.
+1. Obstacles that no order can change: unmovable pods, exhausted budgets, total capacity.
+2. An order: greedy, by the round's best plan, or from the drain in name order.
+3. If none was found: whether all pods can be placed, then all orders if there are few.
 
-Whatever is printed as an order was replayed. Source: docs/model.md, "Moves"; docs/drain.md.
+Every reported order has been replayed. Source: docs/model.md, "Moves"; docs/drain.md.
 """
 
 from __future__ import annotations
@@ -66,20 +66,20 @@ def drain(
     nodes : collection of str
         Names of nodes of the snapshot.
     search : SolveOptions, optional
-        `time_limit` is for everything; what is greedy is not cut.
+        `time_limit` covers all phases, but the greedy ones are not cut short.
     waited : float
         Seconds that it took to read the input.
 
     Returns
     -------
     Drain
-        Where Ctrl-C came with what is known by then, the drain by name if that is one
-        (`stats.interrupted`); before that is done it is raised.
+        After Ctrl-C, the result so far: the drain in name order, if it is valid (`stats.interrupted`). If
+        that drain has not finished, the interrupt is raised.
 
     Raises
     ------
     KubestowError
-        Where the cluster needs what this release does not support.
+        If the cluster needs a feature that this release does not support.
     """
     start = monotonic()
     search = search or SolveOptions()
@@ -130,7 +130,7 @@ def drain(
 
 
 def _until_interrupted(decision: _Decision, by_name: in_name_order.NamedRun) -> bool:
-    """Decide; where Ctrl-C comes take the drain by name if it holds, and return False."""
+    """Decide; on Ctrl-C, take the drain in name order if it is valid, and return False."""
     try:
         decision.decide(by_name)
     except BaseException as error:
@@ -185,7 +185,7 @@ class _Decision:
 
     @property
     def verdict(self) -> Verdict:
-        """What is known in the end."""
+        """The final verdict."""
         if self.changes is not None:
             return "possible"
         return "impossible" if self.obstacles else "undecided"
@@ -236,7 +236,7 @@ class _Decision:
                     self.changes = (*task.first_steps, *found)
 
     def take(self, by_name: in_name_order.NamedRun) -> bool:
-        """Take the drain by name for the answer, where it is one; return whether it is."""
+        """Take the drain in name order as the answer if it is valid; return whether it is."""
         if by_name.finished and self._holds(by_name.changes):
             self.changes = (*self.task.first_steps, *by_name.changes)
         return self.changes is not None

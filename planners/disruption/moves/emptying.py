@@ -1,8 +1,8 @@
 """Emptying nodes, all at once or a few at a time: greedy placing first, then the round's best plan.
 
-Each try is taken back where it does not move every pod. Where no node of a rolling drain can be emptied so,
-pods wait until their node is back, as their budgets let them. Nodes of a rolling drain go in the order of how
-little is on them; a replacement prefers nodes that need not be drained any more.
+An attempt is undone unless it moves every pod. If no node of a rolling drain can be emptied this way, pods
+wait until their node is back, as far as their budgets allow. A rolling drain takes the least loaded nodes
+first; a replacement prefers nodes that no longer need draining.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ _PLANNED: Final = 4
 
 @dataclass(frozen=True)
 class Emptied:
-    """What came of it.
+    """The result of emptying nodes.
 
     Attributes
     ----------
     changes : tuple
         The steps, as far as it went.
     left : tuple of int
-        Nodes that could not be emptied; none where it went.
+        Nodes that could not be emptied; empty on success.
     """
 
     changes: tuple[Change, ...]
@@ -78,7 +78,7 @@ class Emptying:
         self._placing = placing
         self._deadline = deadline
         self._watch = watch
-        # How many nodes are tried, and how many together: fewer where that was in vain, more where not.
+        # How many nodes are tried, and how many together: fewer after a failure, more after a success.
         self._tried = _TRIED
         self._together = task.rolling or 1
         # How often each node was tried by itself in vain: others come first.
@@ -121,7 +121,7 @@ class Emptying:
         return [i for n in nodes for i in self._pods_on(n)] if self._rolling else list(self._task.pods)
 
     def _next(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
-        """Empty the next nodes, as many together as may be and as goes; None where none can be emptied."""
+        """Empty as many of the next nodes together as is allowed and possible; None if none can be."""
         first = max(self._tried, self._together)
         for nodes in (todo[:first], todo[first:]):
             able = [n for n in nodes if self._may_have_room((n,))]
@@ -156,7 +156,7 @@ class Emptying:
         return None
 
     def _groups(self, able: Sequence[int]) -> Iterator[tuple[int, ...]]:
-        """Yield what to try: the first nodes together, ever fewer of them, then each by itself."""
+        """Yield the node sets to try: ever shorter prefixes, then each node alone."""
         size = min(self._together, len(able))
         while size > 1:
             yield tuple(able[:size])
@@ -172,12 +172,12 @@ class Emptying:
         return short is None and lack_of_room(self._moving, self._state, pods, open_) is None
 
     def _greedily(self, nodes: tuple[int, ...], *, thoroughly: bool = True) -> tuple[Change, ...] | None:
-        """Move all pods of some nodes by greedy choices; None where these do not move them all.
+        """Move all pods of some nodes greedily; None if that does not move them all.
 
         Parameters
         ----------
         thoroughly : bool
-            Whether the second choice is tried, too, and pods once more that found no place.
+            Whether to also try the second choice, and to retry pods that found no place.
         """
         pods = self._leaving(nodes)
         was = self._open[list(nodes)].copy()
@@ -193,7 +193,7 @@ class Emptying:
         return None
 
     def _by_plan(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
-        """Move all pods of some nodes as the round's best plan has it; None where that does not go."""
+        """Move all pods of some nodes according to the round's best plan; None if that fails."""
         pods = self._leaving(nodes)
         if self._deadline.expired:
             return None
@@ -211,7 +211,7 @@ class Emptying:
     def _waiting(self, node: int) -> tuple[Change, ...] | None:
         """Empty a node of which some pods wait until it is back, as few as greedy placing leaves.
 
-        None where their budgets do not let them, or one has no place even then.
+        None if their budgets forbid it, or one has no place even then.
         """
         pods = self._pods_on(node)
         before = self._state.copy()

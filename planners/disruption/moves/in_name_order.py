@@ -1,9 +1,9 @@
-"""The drain that users have: node by node by name, and kube-scheduler places what comes back as it comes.
+"""The baseline drain: nodes in name order, with kube-scheduler placing replacements as they appear.
 
-All nodes are cordoned first, unless the drain is rolling. Of each node, or of as many as are drained at a
-time, the pods are evicted by name as soon as their budgets let; the scheduler tries what waits after each of
-these attempts, by priority, on the node with the best score. It evicts nothing. A node that cannot be emptied
-stops the drain; one that is empty comes back whether or not its pods run again.
+All nodes are cordoned first, unless the drain is rolling. The pods of each node, or of each batch of nodes,
+are evicted in name order as soon as their budgets allow. After each attempt the scheduler tries the pending
+pods, by priority, on the best-scoring node, without preemption. A node that cannot be emptied stops the
+drain; an empty one comes back whether or not its pods run again.
 
 Source: kubectl drain.
 """
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class NamedRun:
-    """What came of it.
+    """The result of the drain in name order.
 
     Attributes
     ----------
@@ -71,7 +71,7 @@ class InNameOrder:
         self._found = NamedRun()
 
     def run(self) -> NamedRun:
-        """Drain; return what came of it."""
+        """Drain, and return the result."""
         run, nodes, rolling = self._found, self._task.nodes, self._task.rolling
         if not rolling:
             self._cordon(nodes)
@@ -113,7 +113,7 @@ class InNameOrder:
         return sorted(self._task.movable_on(self._state, node), key=lambda i: pods[i].key)
 
     def _evict(self, nodes: Sequence[int]) -> bool:
-        """Evict what the budgets let; tell whether anything left."""
+        """Evict the pods that their budgets allow; return whether any left."""
         any_left = False
         for node in nodes:
             for pod in self._pods_on(node):
@@ -124,7 +124,7 @@ class InNameOrder:
         return any_left
 
     def _schedule(self) -> bool:
-        """Place what waits, by priority; tell whether anything was placed."""
+        """Place the pending pods by priority; return whether any was placed."""
         pods = self._moving.cluster.pods
         pending = dict.fromkeys(sorted(self._out, key=lambda i: (-pods[i].priority, i)), -1)
         binds = place_replacements(self._rules, self._state, pending, self._choose, self._open)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Moving:
-    """What may be moved, and what comes in its place.
+    """The movable pods and their replacements.
 
     Attributes
     ----------

@@ -1,8 +1,7 @@
-"""Why no order of moves can be: pods that may not move, budgets that allow nothing, and sums of room.
+"""Obstacles to every order of moves: unmovable pods, exhausted budgets, and total capacity.
 
-All of it holds for every order. A budget stays closed unless replacing unhealthy pods can open it.
-Room is what is free while all that stands elsewhere stays there, so a sum of it is a
-proof for the nodes that have to be empty first.
+A budget stays closed unless replacing unhealthy pods can open it. Capacity is counted with all pods on other
+nodes in place, so its total is a proof for the nodes that must be emptied first.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ def unmovable(moving: Moving, nodes: Collection[int]) -> Iterator[Obstacle]:
 
 
 def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
-    """Yield the budgets that allow no disruption and cover pods that have to move, with what opens them."""
+    """Yield the budgets that allow no disruption and cover pods that must move, with their remedies."""
     cluster = moving.cluster
     held: dict[str, list[int]] = defaultdict(list)
     sources = {}
@@ -137,7 +136,7 @@ def _takers(cluster: Cluster, new: int, open_: Bools) -> Bools:
 
 
 def _wanted(cluster: Cluster, i: int) -> tuple[int, ...] | None:
-    """Return what has to be free for pod i wherever it goes; None where no room is looked at."""
+    """Return the free capacity that pod i needs on any node; None if capacity is not checked."""
     room, served = wanted_room(cluster, i), mapped_resources(cluster)
     if room is None or not served:
         return room
@@ -145,7 +144,7 @@ def _wanted(cluster: Cluster, i: int) -> tuple[int, ...] | None:
 
 
 def _places(cluster: Cluster, state: State, new: int, mask: Bools) -> int:
-    """Count on each node by itself how many pods of one kind it has room for."""
+    """Count, node by node, how many pods of one kind fit."""
     nodes = np.flatnonzero(mask)
     wanted = _wanted(cluster, new)
     if wanted is None:
@@ -159,7 +158,7 @@ def _places(cluster: Cluster, state: State, new: int, mask: Bools) -> int:
 
 
 def _sums(cluster: Cluster, state: State, new: Sequence[int], mask: Bools) -> Shortage | None:
-    """Add up what pods ask for, and what nodes have free."""
+    """Sum the pods' requests and the nodes' free capacity."""
     nodes = np.flatnonzero(mask)
     rooms = [room for i in new if (room := _wanted(cluster, i)) is not None]
     for r, resource in enumerate(cluster.resources):

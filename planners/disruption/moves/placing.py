@@ -51,7 +51,7 @@ def relocating(choice: NodeChoice, preferred: Bools) -> Choose:
 
 
 def largest_first(cluster: Cluster, pods: Iterable[int]) -> list[int]:
-    """Sort pods: those that ask for the largest share of what all nodes offer first."""
+    """Sort pods by their requests' share of the total allocatable, largest first."""
     total = np.maximum(cluster.allocatable.astype(np.float64).sum(axis=1), 1.0)
 
     def size(i: int) -> float:

@@ -1,9 +1,8 @@
-"""Proofs that no order of a drain exists, in the order of what they cost.
+"""Proofs that no order of a drain exists, cheapest first.
 
-In a rolling drain one node is the first that comes back. Until then everything that is not on it, and not on
-a node that is closed with it, stands where it stood, and what leaves a closed node frees nothing that may be
-used. So where for each node by itself more of its pods have no room elsewhere than may be away, no order
-exists.
+In a rolling drain some node is the first to come back. Until then, all pods stay in place except those on it
+and on the nodes cordoned with it, and leaving a cordoned node frees no usable capacity. So no order exists
+if, for every node, more of its pods fit nowhere else than may be unavailable.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ class Need(NamedTuple):
 
 
 def certain_obstacles(task: Task) -> tuple[Obstacle, ...]:
-    """Return what counting alone proves: pods that may not move, budgets, sums of room."""
+    """Return the obstacles that counting alone proves: unmovable pods, budgets, total capacity."""
     moving = task.moving
     found: list[Obstacle] = []
     if not task.options.leave_unmovable:
@@ -69,7 +68,7 @@ def certain_obstacles(task: Task) -> tuple[Obstacle, ...]:
 
 
 def searched_obstacles(task: Task, most_places: MostPlaces) -> tuple[Obstacle, ...]:
-    """Return what the solver proves about room; empty where it does not."""
+    """Return the capacity obstacles that the solver proves, if any."""
 
     def search(state: State, nodes: tuple[int, ...], need: Need) -> Obstacle | None:
         most = most_places(state, need.pods, {*nodes, *task.shut})
@@ -98,8 +97,8 @@ def tried_orders(task: Task) -> tuple[tuple[Change, ...] | None, tuple[Obstacle,
 def _leavers_may_help(task: Task) -> bool:
     """Whether a pod that terminates may be needed until it has gone: these orders begin without it.
 
-    It takes room, keeps others apart and no longer counts for spread, so that whatever passes beside it
-    passes without it, but for what asks to be beside it. Groups and devices are not looked into.
+    It uses capacity, repels other pods and no longer counts for spread, so any pod that passes with it also
+    passes without it, unless it has affinity to it. Groups and devices are not examined.
     """
     cluster = task.moving.cluster
     asked = [

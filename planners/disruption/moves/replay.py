@@ -128,7 +128,7 @@ def follow(
 
 
 class _Run:
-    """The state, which nodes are closed, and who is on the way.
+    """The state, the cordoned nodes, and the pods in transit.
 
     A pod is on the way from its mark until its replacement is bound: so long it takes one of its budgets. One
     that terminates in the input may leave at any time, and nothing replaces it.
@@ -147,7 +147,7 @@ class _Run:
         self._below_quorum: frozenset[int] = frozenset()
 
     def step(self, change: Change | Deallocate) -> str:
-        """Apply one change; return why it is not possible, empty where it is."""
+        """Apply one change; return why it is not possible, empty if it is."""
         match change:
             case Mark(pod):
                 fault = self._mark(pod)
@@ -168,7 +168,7 @@ class _Run:
         return fault
 
     def _deallocate(self, claim: str) -> str:
-        """Give the devices of a claim back that is reserved for nobody, or only for a pod that waits."""
+        """Deallocate a claim that is unreserved, or reserved only for a pending pod."""
         claims = self.state.claims
         if claims is None or claim not in claims.allocations or not claims.idle(claim):
             return f"deallocates {claim}, which is not allocated, or reserved for other pods"
@@ -247,7 +247,7 @@ class _Run:
         return ""
 
     def fault_of_end(self) -> str:
-        """Return why the state is no end of moves, empty where it is one."""
+        """Return why the state is not a valid end of moves; empty if it is."""
         pods = self._cluster.pods
         for pod in sorted(self._marked):
             return f"{pods[pod].key} is marked for eviction but never removed"

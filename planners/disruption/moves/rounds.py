@@ -1,8 +1,8 @@
-"""The placing of all pods that leave as one round: who stands elsewhere stays, and nothing is evicted.
+"""The placement of all departing pods as one round: other pods stay, and nothing is evicted.
 
-The solver's best plan says whether all replacements have a place in the end. What a filter makes of pods that
-are there for a while, an order of moves has to show; so a proof that no places exist leaves aside the rules
-that such pods may help to keep.
+The solver's best plan shows whether all replacements have a place in the end. Only an order of moves can show
+how temporarily present pods affect the filters, so a proof that no placement exists ignores the rules that
+such pods may help to satisfy.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ def places(
         Running pod to the node of its replacement, in the plan's order, for as many as have one.
     """
     cluster = moving.cluster
-    # What all replacements have to have is a place: the tiers below that say nothing here.
+    # Only the placement of all replacements matters, so the lower tiers are irrelevant.
     levels = len({cluster.pods[i].priority for i in pods})
     options = replace(options, tiers=levels)
     lowest = min((cluster.pods[i].priority for i in pods), default=0)
@@ -76,12 +76,12 @@ def most_places(
     *,
     others_stand: bool = True,
 ) -> int:
-    """Return a proven limit on how many replacements have a place at once, whoever is on the way.
+    """Return an upper bound on the replacements that fit at once, whichever pods are in transit.
 
     Parameters
     ----------
     others_stand : bool
-        Whether all other pods stand where they are until these are placed.
+        Whether all other pods stay in place until these are placed.
     """
     if _has_hard_defaults(moving.cluster):
         return len(pods)
@@ -122,7 +122,7 @@ def _has_hard_defaults(cluster: Cluster) -> bool:
 def round_of(
     moving: Moving, state: State, pods: Iterable[int], closed: Collection[int], reserved: Collection[int] = ()
 ) -> Snapshot:
-    """Return the round: pods that stand in a state, without those that leave, and what replaces these.
+    """Return the round of a state's placed pods, with the departing ones swapped for replacements.
 
     The nominated pods in `reserved` are put on their nodes.
     """

@@ -1,8 +1,8 @@
 """An order of moves whose targets are given: batches that no budget minds, each bound before the next.
 
-First in batches: as many pods leave as the budgets let, and of these only such whose replacements then pass
-every filter. Where that gets stuck, a depth-first search over all orders from the start, which either finds
-one, proves that there is none, or gives up at its limit. Source: docs/model.md, "Moves".
+Batches are tried first: as many pods leave as the budgets allow, limited to those whose replacements then
+pass every filter. If that gets stuck, a depth-first search over all orders from the start finds one, proves
+that there is none, or stops at its limit. Source: docs/model.md, "Moves".
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ _MOST_SEARCHED: Final = 100
 
 @dataclass(frozen=True)
 class Ordered:
-    """What became of the search for an order.
+    """The result of the search for an order.
 
     Attributes
     ----------
     changes : tuple or None
-        The steps; None where no order was found.
+        The steps; None if no order was found.
     state : State
-        Where they end; where there is no order, the state of the start.
+        The final state; the initial state if there is no order.
     proven : bool
         Whether, without an order, it is proven that these targets have none.
     """
@@ -63,7 +63,7 @@ def sequence(
     Parameters
     ----------
     state : State
-        Where it begins; it is not changed.
+        The initial state, which is not changed.
     targets : mapping
         Running pod (v, or v' that moves on) to the node of its replacement, in the order in which they are
         preferably moved.

@@ -1,4 +1,4 @@
-"""Steps of moves in words."""
+"""Convert moves to the steps of a document."""
 
 from __future__ import annotations
 

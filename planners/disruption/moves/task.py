@@ -1,4 +1,4 @@
-"""A drain by number: which nodes, which pods, and what holds of nodes that are cordoned already."""
+"""A drain in indices: its nodes, its pods, and the nodes that are already cordoned."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class DrainOptions:
-    """What is asked.
+    """The options of a drain.
 
     Attributes
     ----------
@@ -73,7 +73,7 @@ class Task:
 
     @property
     def first_steps(self) -> tuple[Leave, ...]:
-        """What comes before everything else: pods that terminate in the input leave."""
+        """The initial steps, in which the pods that terminate in the input leave."""
         cluster = self.moving.cluster
         return tuple(Leave(i) for i in cluster.bound if cluster.pods[i].terminating)
 
@@ -117,7 +117,7 @@ def task_of(
     Raises
     ------
     KubestowError
-        Where the cluster needs what this release does not support.
+        If the cluster needs a feature that this release does not support.
     """
     names = frozenset(nodes)
     shut: frozenset[str] = frozenset()

@@ -1,7 +1,7 @@
 """The reasons that a round may have against a pod, and the round without any of them.
 
-One file for each sort of rule. The order of the list is the order in which a core is made smaller: what is
-tried first is given up first, so that of two explanations the one stays that says most, a sum of requests.
+There is one file for each kind of rule. A core is minimised in the order of the list: earlier reasons are
+dropped first, so that of two explanations the more informative one, a sum of requests, remains.
 """
 
 from __future__ import annotations

@@ -25,13 +25,13 @@ class Reason:
     Attributes
     ----------
     kind : str
-        What sort of rule it is; one of `KINDS`.
+        The kind of rule; one of `KINDS`.
     object : str
         Whose rule it is: kind and name of the object, such as `Pod shop/web-0`.
     field : str
-        Where it stands in the object.
+        Its location in the object.
     text : str
-        The rule in words, as it was written.
+        A description of the rule, as it was written.
     lift : function
         From the round to the round without the rule.
     facts : mapping
@@ -57,13 +57,13 @@ class Reason:
 
     @property
     def identity(self) -> tuple[str, str, str, str]:
-        """What tells it from every other reason of the round."""
+        """A key that distinguishes it from every other reason of the round."""
         return self.kind, self.object, self.field, self.text
 
 
 @dataclass(frozen=True, eq=False)
 class Subject:
-    """What a question is about: one pod, or the waiting members of a group.
+    """The subject of a question: one pod, or the pending members of a group.
 
     Attributes
     ----------
@@ -138,7 +138,7 @@ def listed(names: Sequence[str], most: int = 4) -> str:
 
 
 def filters(subject: Subject, info: PodInfo, plugin: str) -> bool:
-    """Whether a plugin filters a pod; where no profile has its schedulerName, in the first profile."""
+    """Whether a plugin filters a pod; the first profile applies if none has its schedulerName."""
     profiles = subject.cluster.profiles
     profile = profiles.get(info.scheduler) or next(iter(profiles.values()))
     return profile.filters(plugin)

@@ -1,4 +1,4 @@
-"""Rules of a pod's claims to devices: requests, selectors, constraints, taints, where they reach."""
+"""Rules of a pod's ResourceClaims: requests, selectors, constraints, taints and reachability."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ def _wants(request: DeviceRequest) -> tuple[ExactDeviceRequest | DeviceSubReques
 
 
 def _wanted(request: DeviceRequest) -> str:
-    """Write what a request asks for: `2 of gpu`, `all of gpu`, alternatives with `or`."""
+    """Describe a request: `2 of gpu`, `all of gpu`, alternatives with `or`."""
     return " or ".join(
         f"{'all' if want.allocation_mode == 'All' else want.count} of class {want.device_class_name}"
         for want in _wants(request)

@@ -1,4 +1,4 @@
-"""Rules about who may give way: preemptionPolicy, guards, budgets, pods that are being deleted, limits."""
+"""Rules about possible victims: preemptionPolicy, guards, budgets, terminating pods, limits."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def _never(subject: Subject) -> Iterator[Reason]:
 
 
 def _guards(subject: Subject) -> Iterator[Reason]:
-    """Yield guards above what any waiting pod has, and the budgets of the pods that they guard."""
+    """Yield guards above every pending pod's priority, and the budgets of the pods that they guard."""
     cluster = subject.cluster
     guarded: dict[int, list[PodInfo]] = {}
     for v in cluster.bound:

@@ -1,4 +1,4 @@
-"""Rules between pods: topology spread, affinity and anti-affinity, what running pods keep away."""
+"""Rules between pods: topology spread, affinity, and anti-affinity, including that of running pods."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def _written(constraint: SpreadConstraint) -> str:
 
 
 def _softened(constraint: TopologySpreadConstraint, spec: PodSpec) -> dict[str, Any]:
-    """Return the constraints with one of them as a wish: without any the defaults would come into force."""
+    """Return the constraints with one of them made soft; removing all would enable the defaults."""
     soft = constraint.model_copy(
         update={"when_unsatisfiable": "ScheduleAnyway", "min_domains": None, "fallback_criteria": ()}
     )
@@ -123,7 +123,7 @@ def _without_term(attribute: str, term: PodAffinityTerm, spec: PodSpec) -> dict[
 
 
 def _terms_of_others(subject: Subject) -> Iterator[Reason]:
-    """Yield the anti-affinity terms of running pods that keep the pods away, those alike as one."""
+    """Yield the anti-affinity terms of running pods that exclude the pods, merging equivalent ones."""
     cluster = subject.cluster
     found: dict[tuple[str, str], tuple[PodAffinityTerm, list[Pod]]] = {}
     for v in cluster.bound:

@@ -1,4 +1,4 @@
-"""Rules about the room of a node: host ports, requests, slots."""
+"""Rules about a node's capacity: host ports, requests, pod slots."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
-    """Yield the rules about room."""
+    """Yield the capacity rules."""
     if any(filters(subject, info, names.NODE_RESOURCES_FIT) for info in subject.kinds):
         yield _slots(subject)
     for info in subject.kinds:
