@@ -26,7 +26,9 @@ def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:
                 f"--scheduler-profile: there is no profile {target!r}; choose from {', '.join(profiles)}"
             )
         profiles[name] = profiles[target].model_copy(update={"scheduler_name": name})
-        text = f"a kube-scheduler profile stands in for scheduler {name}; greedy results are kube-scheduler's"
+        text = (
+            f"scheduler {name} is modelled by a kube-scheduler profile; greedy results are kube-scheduler's"
+        )
         notes.append(affecting(text, pods[name]))
     configuration = configuration.model_copy(update={"profiles": tuple(profiles.values())})
     return replace(snapshot, configuration=configuration, notes=tuple(dict.fromkeys(notes)))

@@ -45,7 +45,7 @@ class Section:
     Raises
     ------
     InputError
-        If that is no map.
+        If the value is not a map.
     """
 
     def __init__(self, file: str, path: str, raw: Any) -> None:
@@ -73,7 +73,7 @@ class Section:
                 raise self.fault(str(name), f"unknown field; choose from {known}")
 
     def has(self, field: str) -> bool:
-        """Whether a field is there."""
+        """Whether a field is present."""
         return self._raw.get(field) is not None
 
     def given(self, field: str, parse: Callable[[Any], T], usual: T | Required | None) -> Any:
@@ -90,8 +90,8 @@ class Section:
             raise self.fault(field, str(error)) from None
 
     def text(self, field: str, usual: str | Required = REQUIRED) -> str:
-        """Return a text."""
-        return self._typed(field, str, "a text", usual)
+        """Return a string."""
+        return self._typed(field, str, "a string", usual)
 
     def whole(self, field: str, usual: int | Required = REQUIRED) -> int:
         """Return a non-negative integer."""
@@ -130,7 +130,7 @@ class Section:
         return self._typed(field, dict, "a map", {})
 
     def strings(self, field: str) -> dict[str, str]:
-        """Return a map of texts."""
+        """Return a map of strings."""
         found = self.mapping(field)
         for name, value in found.items():
             if not isinstance(name, str) or not isinstance(value, str):
@@ -142,7 +142,7 @@ class Section:
         return self._typed(field, list, "a list", [])
 
     def texts(self, field: str) -> list[str]:
-        """Return a list of texts."""
+        """Return a list of strings."""
         found = self.list_of(field)
         for index, value in enumerate(found):
             if not isinstance(value, str):
@@ -150,7 +150,7 @@ class Section:
         return found
 
     def section(self, field: str, *, required: bool = False) -> "Section":
-        """Return a map to be read in turn; an empty one where the field is absent and not required."""
+        """Return a nested section; an empty one if the field is absent and not required."""
         self._read.add(field)
         value = self._raw.get(field)
         if value is None:
@@ -160,7 +160,7 @@ class Section:
         return Section(self.file, self._below(field), value)
 
     def sections(self, field: str) -> Sequence["Section"]:
-        """Return a list of maps to be read in turn."""
+        """Return a list of nested sections."""
         return [
             Section(self.file, self._below(f"{field}[{index}]"), raw)
             for index, raw in enumerate(self.list_of(field))

@@ -58,7 +58,7 @@ def load_suite(argument: str) -> Suite:
             argument,
             "",
             "",
-            f"is not a suite: there is no {path}; `kubestow regress init {argument}` makes one",
+            f"is not a suite: there is no {path}; `kubestow regress init {argument}` creates one",
         )
     file, document = load_document(path, "a suite", "one suite")
     return read_suite(file, str(known), document)
@@ -93,7 +93,7 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
 def _instance(
     raw: Any, file: str, index: int, version: KubeVersion | None, gates: Mapping[str, bool]
 ) -> SuiteInstance:
-    """Read one instance: a text that names it, or a map."""
+    """Read one instance: a name or a map."""
     where = f"instances[{index}]"
     section = Section(file, where, {"source": raw} if isinstance(raw, str) else raw)
     source = section.text("source")
@@ -107,7 +107,7 @@ def _instance(
         return _bundled(source, version, gates, name)
     return SuiteInstance(
         name=name,
-        # the folder of a suite that is being made is not there yet
+        # the folder of a new suite does not exist yet
         source=str(path) if path.exists() else os.path.normpath(path),
         kube_version=version or DEFAULT_KUBE_VERSION,
         detect_release=version is None,

@@ -1,8 +1,7 @@
 """Feature gates, in upstream's names and spelling.
 
-A gate that is on means that the fields it guards are honoured where an object uses them; off means that these
-fields are ignored as the proposal behind the gate says.  A gate that a release does not know yet is off
-there.
+If a gate is on, the fields that it guards are honoured. If it is off, they are ignored, as the gate's
+proposal specifies. A gate that a release does not have yet is off in that release.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ KNOWN_GATES: Mapping[str, str] = MappingProxyType(
         "NodeInclusionPolicyInPodTopologySpread": "KEP-3094: nodeAffinityPolicy and nodeTaintsPolicy",
         "MatchLabelKeysInPodTopologySpread": "KEP-3243: topologySpreadConstraints[].matchLabelKeys",
         "PodTopologySpreadFallbackMode": "KEP-3990: topologySpreadConstraints[].fallbackCriteria",
-        "SchedulerQueueingHints": "KEP-4247: plugins say which events are worth a retry",
+        "SchedulerQueueingHints": "KEP-4247: plugins decide which events requeue a pod",
         "SchedulerPopFromBackoffQ": "KEP-5142: an idle queue pops pods that still back off",
         "SchedulerAsyncPreemption": "KEP-4832: victims are deleted outside the scheduling cycle",
         "DisruptionPolicyInPriorityClass": "KEP-4664: allowDisruptionByPriorityGreaterThanOrEqual",
