@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .mobility import Mobility
 
 
-# Running pods between two reports of how many are looked at.
+# The number of running pods between two progress reports.
 _PODS_UNHEARD: Final = 1024
 
 
@@ -84,7 +84,7 @@ def build_problem(
 def _apart(
     cluster: Cluster, alike: Callable[[int], Hashable], mobility: Mobility | None
 ) -> Callable[[int], Hashable]:
-    """Keep pods that the round is asked about, and those that are kept, out of the classes of others."""
+    """Keep the pods of `Snapshot.asked` and `Snapshot.kept` out of the classes of other pods."""
     distinct = {} if mobility is None else mobility.distinctions
     weights = weights_of(cluster).of_pod
     if not (cluster.asked or cluster.kept or distinct or weights):
@@ -208,7 +208,7 @@ def _staying_units(cluster: Cluster, highest: Ints, limit: Bools | None) -> froz
     Parameters
     ----------
     highest : int64[N]
-        Highest priority of a preemptor that could come to each node.
+        The highest priority of a possible preemptor on each node.
     limit : bool[P] or None
         The pods that a limit spares.
     """
@@ -242,7 +242,7 @@ def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: I
 
 
 def _claims_held(state: State) -> dict[int, tuple[str, ...]]:
-    """Running pod -> resource claims reserved for it, whose devices it gives back when it leaves."""
+    """Running pod -> ResourceClaims reserved for it, whose devices it releases when it leaves."""
     held: dict[int, tuple[str, ...]] = {}
     for key, consumers in state.claims.reserved.items() if state.claims is not None else ():
         for i in consumers:

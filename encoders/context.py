@@ -58,7 +58,7 @@ class Context:
         self.bought: dict[int, cp_model.IntVar] = {
             n: self.model.new_bool_var(f"bought[{names[n]}]") for n in sorted(problem.optional)
         }
-        """Whether a node that a plan can do without is there."""
+        """Whether each optional node is present."""
         for (index, node), variable in self.counts.items():
             if node in self.bought:
                 limit = self._limits[index][node]

@@ -56,7 +56,7 @@ def encode(ctx: Context) -> None:
 
 
 def _room(ctx: Context, group: Group, like: PodClass) -> Terms:
-    """Count the pods like `like` that fit beside all others in the chosen domains."""
+    """Count the pods like `like` that fit in the chosen domains in addition to all others."""
     total = Terms()
     desired = group.desired_count or 0
     cluster = ctx.problem.cluster

@@ -30,7 +30,7 @@ name = names.NODE_PORTS
 
 
 def applies(problem: Problem) -> bool:
-    """Whether a pending pod asks for a host port."""
+    """Whether a pending pod requests a host port."""
     return any(problem.cluster.pods[c.pod].ports for c in problem.classes)
 
 

@@ -201,7 +201,7 @@ def _attract_group(ctx: Context, terms: tuple[AffinityTerm, ...], classes: list[
 
 
 def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]) -> dict[int, Terms]:
-    """Return a literal for each node where the first pod may start, at most one of them true."""
+    """Return a literal for each node if the first pod may start, at most one of them true."""
     literals: dict[int, Terms] = {}
     every = Terms()
     for node in range(ctx.problem.cluster.n_nodes):

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 name = names.DEFAULT_PREEMPTION
 
-# The largest capacity of a node in the scaled rows; sums of Booleans stay far below 2^31.
+#: The largest capacity of a node in the scaled rows; sums of Booleans stay far below 2^31.
 _GRAINS: Final = 2**16
 
 

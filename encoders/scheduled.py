@@ -22,7 +22,7 @@ name = names.PRIORITY_SORT
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: always, but where pods move (`encoders.moves`)."""
+    """Whether the family applies: always, unless pods move (`encoders.moves`)."""
     return bool(problem.classes) and problem.mobility is None
 
 

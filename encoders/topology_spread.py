@@ -243,7 +243,7 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
 
 
 def _lowest(ctx: Context, group: SpreadGroup, label: str) -> Terms:
-    """Add the minimum over the domains that are there."""
+    """Add the minimum over the existing domains."""
     totals = [group.running_in(ctx, d, left=False).extend(group.matches_in(ctx, d)) for d in group.domains]
     upper = group.highest_minimum(totals, group.certain)
     lowest = Terms()

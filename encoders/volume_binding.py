@@ -176,7 +176,7 @@ def ties(problem: Problem) -> Iterator[Tie]:
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
-    """Relate classes that may take one volume or share an unbound claim, where their order matters.
+    """Relate classes that may take one volume or share an unbound claim, if their order matters.
 
     Which pod takes the smallest volume, and where the first of several users of a claim has it bound, depends
     on the order.

@@ -93,7 +93,7 @@ class _Signatures:
         }
 
     def of(self, info: PodInfo) -> tuple[int, int]:
-        """Return the number of a pod's signature, and of the one that only knows that the pod has claims."""
+        """Return the id of a pod's signature, and of the one that records only whether it has claims."""
         spec = info.pod.spec
         if info.signature >= 0 and not (spec.volumes or spec.resource_claims):
             return info.signature, info.signature

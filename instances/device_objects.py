@@ -22,7 +22,7 @@ def device_class(name: str, driver: str) -> Manifest:
 def resource_slice(
     name: str, node: str, driver: str, *, slices: int = 1, **content: list[Manifest]
 ) -> Manifest:
-    """Return a slice of a node's pool, which has so many; `content` is `devices` or `sharedCounters`."""
+    """Return one of the slices of a node's pool; `content` is `devices` or `sharedCounters`."""
     return {
         "apiVersion": _VERSION,
         "kind": "ResourceSlice",

@@ -96,7 +96,7 @@ def parse_snapshot(
     with no_collection():
         for file, content in contents:
             empty &= not objects.add_file(file, content)
-        # Raw objects beside those of the files, which may be empty then; their faults name `name`.
+        # Raw objects in addition to those of the files, which may then be empty; their faults name `name`.
         for number, raw in enumerate(more or ()):
             objects.add(name, raw, f"items[{number}]")
         if empty and more is None:

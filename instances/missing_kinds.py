@@ -144,7 +144,7 @@ class _Named:
         )
 
     def device_claims(self, pod: Pod) -> bool:
-        """Whether a pod names a claim to devices, or has one that was made for it."""
+        """Whether a pod names a ResourceClaim, or has one that was created for it."""
         made = (item.resource_claim_name for item in pod.status.resource_claim_statuses)
         return any(made) or any(item.resource_claim_name for item in pod.spec.resource_claims)
 

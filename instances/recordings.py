@@ -35,7 +35,7 @@ def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[
     Raises
     ------
     InputError
-        For a line that is no case, and for a file without any.
+        If a line is not a valid case, or the file has none.
     """
     for file, content in read_files(paths):
         if not content.strip():
@@ -71,7 +71,7 @@ def read_timelines(path: str | Path) -> tuple[Timeline, ...]:
     Raises
     ------
     InputError
-        For anything that is no script.
+        If the input is not a valid script.
     """
     timelines: list[Timeline] = []
     for file, content in read_files([path]):
@@ -158,7 +158,7 @@ class _Reader:
         return InputError(self.file, self._place, field, message)
 
     def text(self, raw: Mapping[str, Any], field: str) -> str:
-        """Return a text that must be there."""
+        """Return a required string."""
         value = raw.get(field)
         if not isinstance(value, str) or not value:
             raise self.fault(field, "required, as a string")
@@ -184,7 +184,7 @@ class _Reader:
         return value
 
     def texts(self, raw: Mapping[str, Any], field: str) -> list[str]:
-        """Return a list of texts."""
+        """Return a list of strings."""
         values = self.list_of(raw, field)
         for value in values:
             if not isinstance(value, str) or not value:

@@ -24,7 +24,7 @@ def load_costs(path: str | Path) -> StepCosts:
     Raises
     ------
     InputError
-        For anything that is none.
+        If the file is invalid.
     """
     file, document = load_document(path, "step costs", "one cost file")
     top = Section(file, "", plain(document))

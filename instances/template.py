@@ -42,7 +42,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     Raises
     ------
     InputError
-        For anything that the API server would refuse, and where the file does not have one pod template.
+        If the API server would reject an object, or the file does not have exactly one pod template.
     """
     objects = Objects()
     name = str(path)
@@ -123,7 +123,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     Raises
     ------
     KubestowError
-        If there is no such pod, or it is a member of a group that is no gang.
+        If there is no such pod, or it is a member of a group that is not a gang.
     """
     found = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
     if not found and names_kind(name):

@@ -145,7 +145,7 @@ def round_of(
 
 
 class _There(NamedTuple):
-    """An object that is there, and since when (nanoseconds)."""
+    """An existing object, and its creation time (nanoseconds)."""
 
     item: Item
     since: int

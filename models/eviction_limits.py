@@ -99,7 +99,7 @@ class EvictionLimits:
             raise KubestowError(f"{plan.instance}: limits.neverEvict: {error}") from None
 
     def words(self) -> Limits | None:
-        """Write the limits as documents have them; None if there are none."""
+        """Return the limits in document form; None if there are none."""
         if not self:
             return None
         never = tuple(str(pods) for pods in self.never)

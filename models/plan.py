@@ -196,7 +196,7 @@ class Plan(DocumentModel):
         return tuple(-t.value if t.sense == "max" else t.value for t in self.tiers)
 
     def asked(self) -> list[Step]:
-        """Return the steps in the order in which an API server is asked."""
+        """Return the steps in the order in which they are sent to an API server."""
         return asked(self.steps, {e.pod for e in self.evictions if e.violates})
 
     def placed(self) -> dict[str, str]:
@@ -207,7 +207,7 @@ class Plan(DocumentModel):
 
 
 def asked(steps: Iterable[Step], violating: Container[str | None]) -> list[Step]:
-    """Return steps in the order in which an API server is asked.
+    """Return the steps in the order in which they are sent to an API server.
 
     Among consecutive marks, those within their budgets come first: the eviction API grants requests in order,
     and no filter runs between consecutive marks.

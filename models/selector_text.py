@@ -26,7 +26,7 @@ _SETS: Final[dict[str, NodeOperator]] = {"in": "In", "notin": "NotIn"}
 
 
 def parse_selector(text: str) -> CompiledSelector:
-    """Read a selector; an empty text selects everything.
+    """Parse a selector; an empty string selects everything.
 
     Raises
     ------

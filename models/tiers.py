@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-#: Whether a pod that the round is asked about is placed (`Snapshot.asked`); before all others.
+#: Whether a pod of `Snapshot.asked` is placed; precedes all other tiers.
 ASKED = "asked"
 
-#: How many of the waiting pods that are to fare no worse (`Snapshot.kept`) are placed; before even that.
+#: How many pending pods of `Snapshot.kept` are placed; precedes even that tier.
 KEPT = "kept"
 
 FALLBACK = "fallback"

@@ -54,7 +54,7 @@ class Admission:
         self._blanks: dict[int, _Admitted] = {}
 
     def forget_classes(self) -> None:
-        """Take note that a PriorityClass has come, changed or gone."""
+        """Record that a PriorityClass was added, changed or deleted."""
         self._classes = None
         self._blanks.clear()
 
@@ -73,7 +73,7 @@ class Admission:
         return admit(item, self._priorities(), self._name)
 
     def pod(self, pod: Pod, meta: dict[str, Any] | None = None) -> Pod:
-        """Return a new pod as it is stored, with other metadata where some is given.
+        """Return a new pod as it is stored, with other metadata if some is given.
 
         Raises
         ------
@@ -144,7 +144,7 @@ class Admission:
         return f"{key}#{self._uids}"
 
     def _admitted(self, pod: Pod) -> _Admitted:
-        """Return the first pod with a pod's specification, as it came and as it is stored.
+        """Return the first pod with a pod's specification, as submitted and as stored.
 
         Pods of one template share its specification and the values derived from it, so their equivalence is
         cheap to detect.

@@ -24,10 +24,10 @@ _Entry = tuple[int, int, int, Callable[..., object], tuple[object, ...]]
 
 
 class Agenda:
-    """Callbacks to come.
+    """Scheduled callbacks.
 
-    Most of them are far away: the ends of pods that run, all that a scenario says. They wait in windows of
-    time, and only those of the first window are in the heap, which stays small so.
+    Most are far in the future, such as the ends of running pods and a scenario's events. They are bucketed by
+    time window, and only the first window is in the heap, which keeps the heap small.
 
     Parameters
     ----------

@@ -24,7 +24,7 @@ class _Process:
         self._number = 0
 
     def next(self) -> None:
-        """Draw when the next pod comes."""
+        """Draw the arrival time of the next pod."""
         gap = round(self._chance.expovariate(self._arrivals.rate) * 1e9)
         if self._world.clock.now + gap <= self._end:
             self._world.agenda.after(gap, self._arrive)

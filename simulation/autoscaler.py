@@ -1,9 +1,8 @@
 """The cluster autoscaler: nodes for pods that cannot be scheduled, and KEP-3990's condition on them.
 
-Every scan looks at the pods whose PodScheduled is False. Those that fit the cluster with the nodes on their
-way are left alone. For the rest each node group is tried: how many of them do new nodes of it take,
-filled one node after another? One group that helps is chosen and ordered from. Pods that an order is for get
-NodeProvisioningInProgress=True, pods that no group helps get False.
+Every scan considers the pods whose PodScheduled is False, except those that fit once the ordered nodes
+arrive. Each node group is then simulated, filling new nodes one after another, and one group that helps is
+scaled up. The pods of that order get NodeProvisioningInProgress=True; pods that no group helps get False.
 
 Sources: KEP-3990; kubernetes/autoscaler cluster-autoscaler core/scaleup/orchestrator, expander.
 """
@@ -42,7 +41,7 @@ class _Group:
     Attributes
     ----------
     coming : dict of str to Node
-        Ordered and not there yet.
+        Ordered but not yet present.
     until, wait : int
         The end of its backoff, and the length of the next one.
     """

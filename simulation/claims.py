@@ -76,7 +76,7 @@ class ClaimController:
         return tuple(statuses.values())
 
     def allocate(self, key: str, allocation: Allocation) -> bool:
-        """Write an allocation into a claim; return whether the claim is there."""
+        """Write an allocation into a claim; return whether the claim exists."""
         claim = self._world.objects.get(ResourceClaim, key)
         if claim is None:
             return False
@@ -87,7 +87,7 @@ class ClaimController:
         return True
 
     def prepare(self, key: str, allocation: Allocation) -> None:
-        """Allocate a claim, as a driver does that was asked to; one that is allocated by now stays so."""
+        """Allocate a claim as a driver does on request, unless it is already allocated."""
         claim = self._world.objects.get(ResourceClaim, key)
         if claim is not None and claim.status.allocation is None:
             self.allocate(key, allocation)
@@ -111,7 +111,7 @@ class ClaimController:
             self._world.change(claim, claim.model_copy(update={"status": status}))
 
     def of(self, pod: Pod) -> list[ResourceClaim]:
-        """Return the claims of a pod that are there."""
+        """Return the existing claims of a pod."""
         names = [entry.resource_claim_name for entry in pod.spec.resource_claims]
         names += [status.resource_claim_name for status in pod.status.resource_claim_statuses]
         if group := self._group(pod):

@@ -1,6 +1,6 @@
 """Disruption budgets as the controller keeps them, and the ways in which pods are removed.
 
-Every budget is counted from its pods, from the start: pods that go and come back move it.
+Every budget is computed from its pods, from the start, and follows their deletion and replacement.
 
 Sources: kubernetes pkg/controller/disruption; registry/core/pod/storage/eviction.go.
 """
@@ -136,7 +136,8 @@ class Disruptions:
     def ledger(self, cluster: Cluster) -> LiveLedger:
         """Return the budgets' remaining allowances, for preemption.
 
-        A pod whose disruption is paid for may have ended since, or lost its node: it is no victim any more.
+        A pod whose disruption is already charged may have ended since, or lost its node; it is then no longer
+        a victim.
         """
         allowed = list(self.allowed(cluster))
         paid: list[int] = []

@@ -1,4 +1,4 @@
-"""Draining a node: cordon it, then evict its pods, again and again where a budget refuses.
+"""Draining a node: cordon it, then evict its pods, retrying if a budget refuses.
 
 Source: kubectl drain.
 """

@@ -13,7 +13,7 @@ from ..framework.state.state import State
 
 
 def first_fit(cluster: Cluster, state: State, pods: Sequence[int], nodes: Sequence[int]) -> list[int]:
-    """Place pods on some nodes where every filter lets them; return those that are left."""
+    """Place pods on those of some nodes that pass every filter; return the unplaced pods."""
     within = np.zeros(cluster.n_nodes, dtype=np.bool_)
     within[list(nodes)] = True
     return [pod for pod, node in pack(state, pods, first_by_name, within, groups=False) if node < 0]

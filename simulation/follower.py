@@ -131,7 +131,7 @@ class Follower:
         self._dirty_pods[key] = Step.OTHER if key in self._dirty_pods else step
 
     def note(self, old: KubeObject | None, new: KubeObject | None) -> None:
-        """Record a change of an object that is no pod."""
+        """Record a change of an object other than a pod."""
         item = new if new is not None else old
         if isinstance(item, Node):
             self._dirty_nodes[item.name] = None

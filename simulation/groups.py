@@ -1,4 +1,4 @@
-"""Cycles of pod groups, and of trees of them, in time: each is tried as one, on the cluster of the moment.
+"""Simulated cycles of pod groups and trees: each is tried as a unit, on the current cluster.
 
 A popped member pops the others from any queue, even during their backoff. The cycle is that of a round
 (`framework.workload`), on a dedicated index, and each member's outcome is applied when it ends. Members that
@@ -136,7 +136,7 @@ class Groups:
     def decide(self, item: QueuedPod) -> GroupDecision | None:
         """Run a cycle of a popped pod's group; None if the pod is to be tried alone.
 
-        The others are popped too, and are the caller's to give back (`carry_out` does).
+        The other members are popped too, and the caller must requeue them (`carry_out` does).
         """
         name = self.name(item.pod)
         assert name is not None
@@ -191,7 +191,7 @@ class Groups:
         return GroupDecision(name, tuple(items.values()), tuple(members), victims, condition)
 
     def carry_out(self, decision: GroupDecision) -> None:
-        """Let a decision happen: bind, nominate and give back members, write the condition, evict."""
+        """Apply a decision: bind, nominate and requeue members, write the condition, and evict."""
         world, effects = self._world, self._effects
         decided = {member.item.key for member in decision.members}
         for item in decision.items:
@@ -232,7 +232,7 @@ class Groups:
         plugins: Collection[str],
         message: str,
     ) -> None:
-        """Nominate members that are placed once others have left, and keep them out until then.
+        """Nominate members that fit once the victims have left, and gate them until then.
 
         Parameters
         ----------

@@ -38,7 +38,7 @@ class Interest:
 
 
 class Listeners:
-    """The listeners to changes, in the order in which they came."""
+    """The listeners to changes, in order of registration."""
 
     def __init__(self) -> None:
         self._interests: list[Interest] = []

@@ -135,7 +135,7 @@ class LiveCluster(Cluster):
         return True
 
     def take(self, n: int, requests: Mapping[str, int]) -> None:
-        """Let a node offer so much less, and one pod less, than its object says."""
+        """Reduce a node's allocatable by the given amounts and by one pod slot."""
         for name, amount in requests.items():
             r = self.resource_index.get(name)
             if r is not None:
@@ -143,7 +143,7 @@ class LiveCluster(Cluster):
         self.allowed_pods[n] -= 1
 
     def grow(self, sources: Sequence[int]) -> bool:
-        """Add a slot for each of these, for pods like those in them; say whether that was possible."""
+        """Add a slot equivalent to each of these slots; return whether that was possible."""
         usage = np.concatenate([self.usage, self.usage[sources]])
         nonzero = np.concatenate([self.nonzero, self.nonzero[sources]])
         if self.dtype is not object and float(usage.sum() + nonzero.sum()) >= _EXACT_IN_64_BITS / 2:
@@ -342,7 +342,7 @@ class LiveLedger(Ledger):
     allowed : list of int
         The remaining allowance of each budget, by `Budget.index`.
     paid : iterable of int
-        Pods whose disruption is paid for.
+        Pods whose disruption is already charged.
     """
 
     __slots__ = ()

@@ -1,8 +1,7 @@
 """The pods of controllers: their owning workloads, and new pods from a template.
 
-A pod belongs to the workload that its controller reference names: by API group, kind and name, and by uid
-where both have one. A workload that the cluster never had is another matter than one that was deleted: its
-pods stay.
+A pod belongs to the workload that its controller reference names: by API group, kind and name, and by uid if
+both have one. Unlike the pods of a deleted workload, those of a workload that the cluster never had stay.
 
 Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go.
 """
@@ -57,7 +56,7 @@ class Offspring:
         return (owner.kind, f"{item.namespace}/{owner.name}")
 
     def follow(self, key: Key, old: KubeObject | None, new: KubeObject | None) -> None:
-        """Take note of a pod of a workload that came, changed or went."""
+        """Record that a workload's pod was added, changed or deleted."""
         owned = self._owned.setdefault(key, {})
         if new is not None:
             owned[new.key] = None
@@ -81,7 +80,7 @@ class Offspring:
         return [pod for pod in self.pods(item) if not pod.is_terminal and not pod.is_terminating]
 
     def orphans(self, key: Key) -> list[Pod]:
-        """Return the pods of a workload that is not there, if it was before; those of an unknown one stay."""
+        """Return the pods of a deleted workload; those of an unknown one stay."""
         item = self._deleted.get(key)
         if item is not None:
             return self.pods(item)

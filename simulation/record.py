@@ -98,14 +98,14 @@ class Record:
     # Shortcuts of `pod_changed` for callers that already know the kind of change.
 
     def came(self, pod: Pod) -> None:
-        """Write down that a new pod waits."""
+        """Record a new pending pod."""
         self.created += 1
         self._since[identity(pod)] = self._clock.now
         if self.sink is not None:
             self.write("PodCreated", pod=pod.key)
 
     def was_bound(self, old: Pod, new: Pod) -> None:
-        """Write down that a pod that waited is on a node."""
+        """Record that a pending pod was bound."""
         since = self._since.pop(identity(new), None)
         if since is not None:
             self.waits.append(self._clock.now - since)
@@ -114,12 +114,12 @@ class Record:
             self._write_changes(old, new)
 
     def ran(self, old: Pod, new: Pod) -> None:
-        """Write down that a pod on a node has another status."""
+        """Record a status change of a pod on a node."""
         if self.sink is not None:
             self._write_changes(old, new)
 
     def finished(self, pod: Pod) -> None:
-        """Write down that a pod on a node has finished and is removed."""
+        """Record that a pod on a node has finished and is removed."""
         if self.sink is not None:
             self.write("PodFinished", pod=pod.key, node=pod.spec.node_name)
 

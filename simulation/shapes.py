@@ -63,7 +63,7 @@ class Shapes:
     now : callable
         The time.
     seated : callable
-        How many pods the index has; so many specifications are remembered.
+        The number of pods in the index, which is also the number of cached specifications.
     """
 
     def __init__(

@@ -181,7 +181,7 @@ class World:
         meta: dict[str, Any] | None = None,
         **status: Any,
     ) -> Pod:
-        """Change a pod's status or metadata; nothing happens where all is so already."""
+        """Change a pod's status or metadata, unless it already has these values."""
         before = pod.status
         merged = before.conditions
         for condition in conditions:

@@ -43,7 +43,7 @@ def ties(problem: Problem) -> Iterator[Tie]:
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
-    """Relate all that need or hold devices, where some claim depends on the order."""
+    """Relate all pods that need or hold devices, if some claim depends on the order."""
     index, claims = device_index(problem.cluster), problem.state.claims
     if index is None or claims is None:
         return

@@ -58,7 +58,7 @@ class _Sums:
         self._devices = devices
         self._released = variables.released
         self._claims = devices.claims.allocations
-        # the claims that one pod brings are looked at together
+        # the claims of one pod are checked together
         self._brought = [*variables.private.values(), *([choice] for choice, _ in variables.common.values())]
         every = [taken for brought in self._brought for choice in brought for taken in choice.taken]
         self._taken = [taken for taken in every if not taken.want.admin]

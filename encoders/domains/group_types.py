@@ -56,17 +56,17 @@ class GroupType:
 
     @property
     def missing(self) -> int:
-        """How many of each group have to come."""
+        """How many more members each group needs."""
         return self.first.quorum - len(self.first.running)
 
     @property
     def whole(self) -> bool:
-        """Whether each of them comes with all its pending members, or with none."""
+        """Whether each group is placed with all its pending members or with none."""
         return len(self.classes) == 1 and self.classes[0].size == self.missing
 
 
 def asking(problem: Problem) -> dict[int, list[PodClass]]:
-    """Return the classes of the groups with pending members that ask for anything, by the groups' numbers."""
+    """Return the classes of the constrained groups with pending members, by group index."""
     found = {
         group.index: classes_of(problem, group)
         for group in groups(problem.cluster)
@@ -76,7 +76,7 @@ def asking(problem: Problem) -> dict[int, list[PodClass]]:
 
 
 def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> list[GroupType]:
-    """Divide the groups that ask for anything into types.
+    """Divide the constrained groups into types.
 
     Parameters
     ----------

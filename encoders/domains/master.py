@@ -165,7 +165,7 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
 
 
 def _alternatives(problem: Problem) -> list[Bools]:
-    """Return the domains of which all groups are in one, if a group above them asks for it; else the cluster.
+    """Return the alternative domains for all groups if an ancestor requires one; else the cluster.
 
     Of several that are above all groups the topmost with a key decides.
     """
@@ -258,7 +258,7 @@ def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[Newcomers
 def _members(
     master: DomainMaster, kind: GroupType, count: Count, most: Sequence[int], label: str
 ) -> Iterator[Newcomers]:
-    """Count the members that come to a domain; `most` is how many of each class one group can have there."""
+    """Count the members placed in a domain; `most` limits each class of one group there."""
     model = master.model
     present = Terms(constant=0)
     for k, (cls, upper) in enumerate(zip(kind.classes, most, strict=True)):

@@ -41,7 +41,7 @@ class Room:
         self._model = model
 
     def add(self, nodes: Bools, newcomers: Sequence[Newcomers], label: str, claims: Sequence[Claim]) -> None:
-        """Bound those that come to some nodes, bool[N], together and for each claim to these nodes."""
+        """Bound the pods placed on some nodes, bool[N], in total and for each claim to these nodes."""
         problem = self._problem
         free, slots = np.maximum(problem.most_free, 0)[:, nodes], np.maximum(problem.most_slots, 0)
         rows = [([int(each.cls.bounded) for each in newcomers], int(slots[nodes].sum()))]

@@ -186,7 +186,7 @@ class DeviceProblem:
     def most(self, pod: int, limit: Ints) -> Ints:
         """Bound how many pods like one can have their private claims served on each node; int64[N].
 
-        Counts the devices that each exact want may have, free or to be freed, where `limit` is not 0.
+        Counts the devices that each exact want may have, free or to be freed, if `limit` is not 0.
         """
         found = limit.copy()
         own = tuple(self.spec(key) for key in self.private.get(pod, ()))
@@ -197,7 +197,7 @@ class DeviceProblem:
         return found
 
     def _served(self, spec: ClaimSpec, node: int) -> int:
-        """Bound how many claims that ask for the same can have devices on a node at once."""
+        """Bound how many claims with equal requests can have devices on a node at once."""
         key = (spec.number, node)
         if key not in self._most_served:
             wants = [request.wants[0] for request in spec.requests if len(request.wants) == 1]

@@ -31,7 +31,7 @@ class Ledger:
     Attributes
     ----------
     allowed : list of int
-        How many more disruptions each budget takes, by `Budget.index`; never below 0.
+        The remaining allowance of each budget, by `Budget.index`; never below 0.
     allowance : EvictionAllowance or None
         The remaining eviction limits; None if there are none.
     """

@@ -29,7 +29,7 @@ _LAST: Final = np.iinfo(np.int64).min
 """Behind every node."""
 
 _FEW: Final = 64
-"""Up to so many nodes are looked up one by one; more are asked about at once."""
+"""Up to this many nodes are evaluated individually; more are evaluated as a batch."""
 
 
 class ClassView:
@@ -86,7 +86,7 @@ class ClassView:
 
     @property
     def open(self) -> Bools:
-        """The nodes that pass every filter that looks at nothing but the node and its pods; bool[N]."""
+        """The nodes that pass every node-local filter; bool[N]."""
         found: Bools = self.order != _LAST
         return found
 
@@ -112,7 +112,7 @@ class ClassView:
                 self._base = self._base + plugin.normalize(data, raw) * weight
 
     def _settle(self, cycle: "CycleState") -> None:
-        """Ask the filters that look at nothing but the node."""
+        """Run the node-local filters."""
         passes = np.ones(len(self._fixed_open), dtype=np.bool_)
         if cycle.outside is not None:
             passes = ~cycle.outside
@@ -138,7 +138,7 @@ class ClassView:
         cls : int
         cycle : CycleState
         state : State
-            Which knows of nodes whose pods have changed.
+            The state, which logs the nodes whose pods have changed.
         recast : DirtyNodes
             Nodes that have changed themselves.
         loads : Loads
@@ -231,7 +231,7 @@ class ClassViews:
             self._recast.note(n)
 
     def of(self, cls: int, cycle: "CycleState", state: "State") -> ClassView | None:
-        """Return the view of a class, up to date; None if its filters have to be asked in turn."""
+        """Return the up-to-date view of a class; None if its filters must run individually."""
         if cycle.rejected is not None or cycle.in_turn:
             return None
         view = self._views.pop(cls, None)

@@ -48,10 +48,10 @@ class Cycle:
     feasible : int64[K]
         The nodes that passed, in input order; empty if the cycle is brief.
     scores : dict of plugin to int64[K]
-        Weighted; empty with fewer than two feasible nodes, or where the cycle is brief.
+        Weighted; empty with fewer than two feasible nodes, or if the cycle is brief.
     outcome : str
     node : int
-        Where it was bound or nominated, -1 for nowhere.
+        The node on which it was bound or nominated, -1 for none.
     preemption : Preemption or None
         The result of PostFilter, if it ran.
     post_filter : tuple of str
@@ -61,7 +61,7 @@ class Cycle:
     keeps_nomination : bool
         Whether a failed pod keeps its nominated node.
     within : bool[N] or None
-        The nodes that were looked at (a pod group's placement); None for all.
+        The nodes that were considered (a pod group's placement); None for all.
     allocations : mapping
         The devices allocated to a bound pod, by claim.
     deallocated : str
@@ -152,7 +152,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
         With the nominations that count.
     i : int
     within : bool[N], optional
-        The nodes to look at; plugins see all of them either way.
+        The nodes to consider; plugins still see all nodes.
     """
     cluster = framework.cluster
     cycle = Cycle(i, within=within)
@@ -260,7 +260,7 @@ def run_post_filter(
         Of a pod that fits nowhere; changed.
     ledger : Ledger
     ineligible : str
-        Why no pod may look for victims by itself, empty if it may.
+        Why individual pods may not preempt; empty if they may.
     """
     assert cycle.result is not None
     cycle.keeps_nomination = True

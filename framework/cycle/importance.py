@@ -29,7 +29,7 @@ class Importance:
     priorities, starts : int64[P]
         Each pod's priority and start, the latter in microseconds.
     ranks : int64[P]
-        Smaller is more important; equal where only the order of arrival decides.
+        Smaller is more important; equal if only the order of arrival decides.
     """
 
     __slots__ = ("_moment", "_on", "priorities", "ranks", "starts")

@@ -26,7 +26,7 @@ Points = int | None
 
 
 class Loads:
-    """Answers by class and load; loads are numbered as they come."""
+    """Results cached by class and load; loads are numbered in order of appearance."""
 
     __slots__ = ("_known", "_moment", "_numbers", "_of_node", "_offers", "_size")
 

@@ -71,7 +71,7 @@ class NodeFilter:
         return self.run(nominated).ok
 
     def _take_slots(self, count: int) -> None:
-        """Let so many empty pods come to the node, or leave it."""
+        """Add this many pods without requests to the node, or remove them."""
         for plugin, fork in self._moving if count else ():
             if isinstance(plugin, NodeResourcesFit):
                 plugin.take_slots(fork, count)

@@ -133,9 +133,9 @@ class NominatedPods:
         Returns
         -------
         int64[K]
-            The mixed nodes that have to be asked one by one still.
+            The mixed nodes that still need individual checks.
         """
-        asked = (by == PASSED) | (by >= self._place)  # an earlier filter says the same again
+        asked = (by == PASSED) | (by >= self._place)  # an earlier filter gives the same verdict
         nodes = np.flatnonzero(self.alone & asked & (by != OUTSIDE))
         found = self._judge(state, nodes)
         full = found != 0

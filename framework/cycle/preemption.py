@@ -77,7 +77,7 @@ class Preemption:
     retry: Callable[[int], Candidate | Status] | None = None
 
     def message(self, n_nodes: int) -> str:
-        """Write why no pod can be evicted for this one; empty if one can.
+        """Return why preemption cannot help this pod; empty if it can.
 
         Ask before the state changes.
         """
@@ -92,7 +92,7 @@ class Preemption:
         return f"preemption: {fit_error(n_nodes, statuses)}"
 
     def _status(self, n: int) -> Status:
-        """Return why node n is no candidate."""
+        """Return why node n is not a candidate."""
         if n in self.failed:
             return self.failed[n]
         if self.retry is None or self.judged is None or not self.judged[n]:
@@ -308,8 +308,8 @@ def protected(
 ) -> frozenset[int]:
     """Return the pods that must stay: guarded pods beyond their budgets, and pods spared by a limit.
 
-    From the least important up, a guarded pod may go only while each of its budgets has something left after
-    all that may go already.
+    From the least important up, a guarded pod may be evicted only while each of its budgets has allowance
+    left after the earlier potential victims.
     """
     limit = spared(cluster)
     kept: set[int] = set() if limit is None else {j for j in lower if limit[j] and not state.terminating[j]}
@@ -341,7 +341,7 @@ def violating(
 ) -> frozenset[int]:
     """Return the pods whose eviction would break a budget, were all of `lower` evicted, best first.
 
-    Guarded pods pay first: the others may break a budget, they may not.
+    Guarded pods are charged first, because only unguarded pods may violate a budget.
     """
     left = list(ledger.allowed)
     found: set[int] = set()

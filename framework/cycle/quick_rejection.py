@@ -51,8 +51,8 @@ def hopeless(
     Returns
     -------
     bool[K]
-        Not every such node, but every plain one that a filter other than NodeResourcesFit rejects beside
-        nominated pods.
+        Not every such node, but every plain one that a filter other than NodeResourcesFit rejects with its
+        nominated pods present.
     """
     changes = [(pods, at, np.full(len(pods), -1, dtype=np.int64))]
     coming, where = _coming(state, i, nodes, matters)
@@ -79,7 +79,7 @@ def hopeless(
 def _rejects(
     plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int, beside: Sequence[int]
 ) -> bool:
-    """Whether a filter rejects pod i beside some pods."""
+    """Whether a filter rejects pod i with some other pods present."""
     fork = plugin.fork(data, state, i, n)
     for j in beside:
         plugin.add(fork, j)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .nominated_pods import Mattering
 
 _MOST_CLASSES: Final = 8
-"""For how many classes runs are kept; the ones not asked for longest go first."""
+"""The number of classes whose runs are cached; the least recently used are dropped first."""
 
 
 class Attempt(NamedTuple):
@@ -153,7 +153,7 @@ class RoomRuns:
         self._moments = (logs[0].moment, logs[1].moment)
 
     def _weigh(self, cluster: "Cluster", nodes: Ints, tried: _Tried) -> None:
-        """Write down the costs of some nodes, the first of a node's victims being the most important one."""
+        """Record the costs of some nodes, given that a node's first victim is its most important."""
         importance, leaving, size = importance_of(cluster), tried.leaving, len(nodes)
         at, pods = leaving.at[tried.gone], leaving.pods[tried.gone]
         first = _firsts(at)
@@ -175,7 +175,7 @@ def victims_on(attempt: Attempt, n: int) -> tuple[int, ...]:
     tried = _try(attempt, np.array([n], dtype=np.int64))
     pods, breaks = tried.leaving.pods[tried.gone], tried.leaving.breaks[tried.gone]
     ranks = importance_of(attempt.state.cluster).ranks[pods]
-    # Of equal ones those that break a budget come first: they were put back first.
+    # Among equals, pods that violate a budget come first, because they were reprieved first.
     return tuple(pods[np.lexsort((~breaks, ranks))].tolist())
 
 
@@ -188,7 +188,7 @@ class RoomRunsByClass:
         self._kept: dict[Hashable, RoomRuns] = {}
 
     def of(self, attempt: Attempt) -> RoomRuns:
-        """Return the runs of a preemptor's class; new ones where its own nomination does not count for it."""
+        """Return the runs of a preemptor's class; new ones if its own nomination does not count for it."""
         cluster, matters = attempt.state.cluster, attempt.matters
         if attempt.i in attempt.state.nominated:
             return RoomRuns(cluster.n_nodes)
@@ -201,7 +201,7 @@ class RoomRunsByClass:
 
 
 def _try(attempt: Attempt, nodes: Ints) -> _Tried:
-    """Let all pods of lower priority leave some nodes, and put back those that can stay on plain ones."""
+    """Remove all lower-priority pods from some nodes, then reprieve as many as possible on plain ones."""
     state, i, wanted = attempt.state, attempt.i, attempt.wanted
     cluster, size = state.cluster, len(nodes)
     leaving = leaving_from(state, i, attempt.ledger, nodes)

@@ -117,7 +117,8 @@ class Framework:
     def _settle(self, state: "State", i: int) -> Settled | None:
         """Run the constant PreFilters, once for equivalent pods; None if they reject the pod.
 
-        A refusal is reported in its turn: another plugin's may come first. Claims are never settled.
+        A rejection is reported in plugin order, since another plugin's may come first. Claims are never
+        settled.
         """
         cls = self.cluster.pods[i].but_claims
         settled = [plugin for plugin in self._order if plugin.is_settled(i)]
@@ -146,7 +147,7 @@ class Framework:
             Whether nodes to which pods of no lower priority are nominated must take the pod with and without
             them.
         within : bool[N], optional
-            The nodes whose verdicts matter: filters that ask node by node leave the others out.
+            The nodes whose verdicts matter; per-node filters skip the others.
         """
         cycle = self.pre_filter(state, i)
         n_nodes = self.cluster.n_nodes
@@ -229,7 +230,7 @@ class Framework:
     def matters(self, cycle: CycleState) -> Mattering | None:
         """Return which pods matter to a filter other than NodeResourcesFit; shared, None for none.
 
-        It is the same for every pod of a class wherever pods are, as long as the same filters are asked.
+        It is the same for every pod of a class in every state, as long as the same filters run.
         """
         key = (self.cluster.pods[cycle.pod].cls, *(plugin.name for plugin, _ in cycle.entries))
         if self._matters is None or self._matters[0] != key:
@@ -254,7 +255,7 @@ class Framework:
         state : State
         i : int
         within : bool[N] or None
-            The nodes to look at; None for all.
+            The nodes to consider; None for all.
         """
         cycle = self.pre_filter(state, i)
         passed = view.open if within is None else view.open & within
@@ -275,9 +276,9 @@ class Framework:
         return passed
 
     def first(self, view: ClassView, state: "State", i: int) -> int | None:
-        """Return the node that comes first in a view's order if pod i passes there; None for not known.
+        """Return the first node in a view's order if pod i passes there; None if unknown.
 
-        Of the filters that look at pods anywhere no more is asked than about this node.
+        Cluster-wide filters are evaluated for this node only.
         """
         if state.nominated:
             return None
@@ -354,7 +355,7 @@ class Framework:
         return scores
 
     def raw_score(self, name: str, i: int, nodes: Ints) -> Ints:
-        """Score nodes by one plugin that looks at nothing but the pod and the nodes, before normalisation.
+        """Score nodes with one plugin that depends only on the pod and the nodes, before normalisation.
 
         Returns
         -------

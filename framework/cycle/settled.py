@@ -22,7 +22,7 @@ class Settled:
     filters : sequence of FilterPlugin
         The plugins that filter, in order.
     outside : bool[N] or None
-        The nodes that are not looked at.
+        The nodes that are not considered.
     learnt : mapping
         The data of each state-independent plugin.
     moving : list of FilterPlugin
@@ -45,7 +45,7 @@ class Settled:
         self.moving = moving
 
     def with_data(self, found: Mapping[str, Any]) -> tuple[Entries, bool]:
-        """Return the entries of a cycle, and whether any of the plugins is asked in its turn only.
+        """Return the entries of a cycle, and whether any plugin runs only on nodes that pass the others.
 
         Parameters
         ----------

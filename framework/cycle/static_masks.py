@@ -26,7 +26,7 @@ class StaticMasks:
     order : sequence of FilterPlugin
         All that prepare verdicts, in their order.
     filters, pre_filters : sequence of FilterPlugin
-        Those that are asked at the two extension points.
+        The plugins that run at the two extension points.
     """
 
     def __init__(

@@ -4,4 +4,4 @@ from typing import Final
 
 PASSED: Final = -1
 OUTSIDE: Final = -2
-"""Not looked at: the pod names its nodes, and this is none of them."""
+"""Not considered: the pod names its nodes, and this is not one of them."""

@@ -79,7 +79,7 @@ class Allocation:
         return None
 
     def document(self) -> list[dict[str, Any]]:
-        """Write the devices as the contract has them."""
+        """Return the devices in the format of the trace document."""
         return [_document(result) for result in self.results]
 
 

@@ -93,7 +93,7 @@ class Answers:
         return found
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
-        """Return the verdicts on some nodes; uint8[N], of no meaning for the others, not to be written to."""
+        """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
         newest = claims.stamps[self._inventory.pools_of_nodes].max(axis=1)
         for n in np.flatnonzero(nodes & (newest != self._moments)).tolist():
             self.at(claims, n)

@@ -73,7 +73,7 @@ class Checker:
         new : sequence of NewAllocation
             The allocations that a round adds.
         held : mapping, optional
-            Claim key to the allocations that hold beside them; they are facts, and only counted.
+            The existing allocations by claim key; they are counted but not verified.
 
         Yields
         ------
@@ -87,7 +87,7 @@ class Checker:
 
 
 class _ClaimCheck:
-    """One allocation by itself."""
+    """The check of one allocation in isolation."""
 
     def __init__(
         self, devices: ServedDevices, nodes: Mapping[str, "Node"], reach: Reach, item: NewAllocation
@@ -194,7 +194,7 @@ class _ClaimCheck:
             yield f"{self._where}: devices have the same {name}"
 
     def _of_nodes(self, found: Sequence[Served]) -> Iterator[str]:
-        """Find a node from which the devices are said to be reached, and one is not."""
+        """Find a node that the allocation claims can reach its devices, but that cannot reach one."""
         here = self._item.node
         said = self._reach.selected(self._item.allocation.selector)
         if here not in said:

@@ -221,7 +221,7 @@ class Reach:
         return [name for name in self._nodes if name in names] if names else []
 
     def _asked(self, selector: "NodeSelector") -> frozenset[str]:
-        """Return the nodes to be asked: those that the terms name, all where one of them names none."""
+        """Return the nodes to check: those that the terms name, or all if a term names none."""
         named: set[str] = set()
         for term in selector.node_selector_terms:
             fields = [f for f in term.match_fields if f.key == _NAME and f.operator == "In"]

@@ -25,7 +25,7 @@ class Tally:
         return self._constraint.covers(want)
 
     def add(self, device: Device) -> bool:
-        """Add a device where the constraint allows it; say whether it did."""
+        """Add a device if the constraint allows it; return whether it was added."""
         found = elements(device.attributes.get(self._constraint.attribute))
         if self._constraint.distinct:
             allowed = bool(found) and all(found.isdisjoint(values) for values in self._values)

@@ -32,7 +32,7 @@ class Counters:
         self._numbers: dict[Hashable, int] = {}
 
     def number(self, key: Hashable, value: Fraction, label: str) -> int:
-        """Return a counter's number; the first one to ask gives its value and label."""
+        """Return a counter's index; the first call sets its value and label."""
         found = self._numbers.setdefault(key, len(self.values))
         if found == len(self.values):
             self.values.append(value)

@@ -38,7 +38,7 @@ Attribute = tuple[str, Any]
 def elements(attribute: Attribute | None) -> frozenset[Attribute]:
     """Return the values of an attribute that a constraint compares, each with its kind (KEP-5491).
 
-    A single value is a set of one; an attribute that is not there, or whose list is not read, has none.
+    A single value is a set of one; a missing attribute, or one whose list is not read, has none.
     """
     kind, value = attribute or ("", None)
     if not kind:

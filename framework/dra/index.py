@@ -159,7 +159,7 @@ class DeviceIndex:
         return bool(self.cluster.pods[i].pod.spec.resource_claims or requested(self.cluster, i))
 
     def needs_devices(self, i: int) -> bool:
-        """Whether devices have a say in where pod i can go: it asks, and its profile's filter looks."""
+        """Whether devices affect pod i's placement: it requests them, and its profile filters by them."""
         profile = self._profile(i)
         return self.asks(i) and (profile is None or profile.looks_at_devices)
 
@@ -258,7 +258,7 @@ class DeviceIndex:
 
 
 def _consumer_name(namespace: str, reference: api.ResourceClaimConsumerReference) -> str:
-    """Name a consumer that is no pod of the cluster."""
+    """Name a consumer that is not a pod of the cluster."""
     uid = reference.uid if reference.resource == "pods" else ""
     return f"{reference.resource} {namespace}/{reference.name} {uid}".rstrip()
 

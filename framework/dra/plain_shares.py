@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .trial import Usage
 
 MOST_DEVICES: Final = 12
-"""Candidates up to which a search for several of them comes to its end: it tries all sets of them at most."""
+"""The most candidates for which a multi-device search always finishes, even if it tries every subset."""
 
 
 class Share(NamedTuple):

@@ -193,7 +193,7 @@ class WholePools:
 
 
 def _duplicate(slices: Iterable[Slice]) -> str:
-    """Return the device name that is there twice; empty for none."""
+    """Return the duplicate device name; empty if there is none."""
     names: set[str] = set()
     for device in (device for s in slices for device in s.devices):
         if device.id.device in names:

@@ -26,7 +26,7 @@ from .selection import Refusal
 from .trial import ConstraintError, Trial, Usage
 
 MOST_STEPS: Final = 1_000_000
-"""Devices looked at before a search is given up: upstream's ten seconds, but the same on every machine."""
+"""The most devices that a search examines: a machine-independent form of upstream's ten seconds."""
 
 
 class SearchError(Exception):
@@ -183,7 +183,7 @@ class _Search:
     def _options(self, at: _Position) -> Iterator[_Position]:
         """Make each possible choice in turn, and yield the next position.
 
-        A choice is taken back when the next one is asked for.
+        A choice is undone when the next one is requested.
         """
         spec = self._specs[at.claim]
         if at.request == len(spec.requests):
@@ -193,7 +193,7 @@ class _Search:
         if at.want < 0:
             room = MOST_RESULTS - self._trial.size(at.claim) - self._needs[at.claim][at.request]
             for w, want in enumerate(wants):
-                # At least one device is needed, also where all are wanted.
+                # At least one device is needed, also if all are wanted.
                 if 0 < self._counts[id(want)] <= room:
                     yield at._replace(want=w)
             return

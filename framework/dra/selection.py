@@ -23,7 +23,7 @@ class Refusal(NamedTuple):
     of_claim: bool = False
 
     def message(self, claim: str) -> str:
-        """Write it for a claim."""
+        """Return the message for a claim."""
         return f"claim {claim}{self.text}" if self.of_claim else self.text
 
 

@@ -96,7 +96,7 @@ class Trial:
         return not claims and not self._usage.in_use(device.identity)
 
     def has_room(self, want: Want, device: Device) -> bool:
-        """Whether the device has the capacities that a want asks for, and has so much of them left."""
+        """Whether the device has the capacities that a want requests, with enough of each left."""
         if not device.shared and not want.asked:
             return True
         amounts = want.taken(device)
@@ -111,7 +111,7 @@ class Trial:
         )
 
     def choose(self, c: int, want: Want, device: Device, *, must: bool) -> bool:
-        """Choose a device for claim c where every rule allows it; say whether it was chosen.
+        """Choose a device for claim c if every rule allows it; return whether it was chosen.
 
         Raises
         ------
@@ -170,7 +170,7 @@ class Trial:
         return fixed, tuple(self._claims.get(device.identity, ()))
 
     def _lose(self, device: Device, *, counted: bool) -> None:
-        """Leave the counters of a device that was turned down taken, where the release does."""
+        """Keep the counters of a rejected device consumed, in releases that do so."""
         if counted and self._loses:
             self._count(device, 1)
             self.losses += 1

@@ -111,7 +111,7 @@ class ObjectStore:
         return self._pods.get(key)
 
     def all(self, model: type[T]) -> list[T]:
-        """Return all objects of a class, in the order in which they came."""
+        """Return all objects of a class, in insertion order."""
         return [item for item in self._kinds.get(_kind(model), _EMPTY).values() if isinstance(item, model)]
 
     def by_key(self, model: type[T]) -> Mapping[str, T]:

@@ -1,6 +1,6 @@
 """DefaultPreemption: holds a pod back while the victims of its preemption are being deleted.
 
-It waits for deletions only so that its PreEnqueue is asked again; the plugin that rejected the pod decides.
+It registers deletions only so that its PreEnqueue runs again; the plugin that rejected the pod decides.
 
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption.
 """

@@ -42,7 +42,7 @@ class DynamicResources(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the names of the pod's claims; the pod itself where some are made for it."""
+        """Return the names of the pod's claims, or the pod itself if some are created for it."""
         claims = pod.spec.resource_claims
         if any(claim.resource_claim_name is None for claim in claims):
             return identity(pod)

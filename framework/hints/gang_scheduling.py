@@ -30,7 +30,7 @@ class GangScheduling(HintPlugin):
         self._trees = GroupTrees(objects, gates)
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods and groups that come, and groups that change."""
+        """Register added pods and groups, and updated groups."""
         of_trees = Registration(ClusterEvent(Resource.COMPOSITE_POD_GROUP, Action.ADD), self._after_tree_grew)
         return (
             Registration(ClusterEvent(Resource.UNSCHEDULABLE_POD, Action.ADD), self._after_pod),

@@ -46,7 +46,7 @@ class GroupTrees:
         return self._tree(path) if path and self._parents.complete(path) else name
 
     def tree_of(self, item: PodGroup | CompositePodGroup) -> TreeName | None:
-        """Return the tree that an object is part of; None for none, and where a parent is missing."""
+        """Return the tree that an object is part of; None for none, and if a parent is missing."""
         if not (self.known or item.spec.translated_from):
             return None
         if isinstance(item, PodGroup):

@@ -44,7 +44,7 @@ class InterPodAffinity(HintPlugin):
     name: ClassVar[str] = names.INTER_POD_AFFINITY
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that come, go or change labels, and nodes that come or change labels."""
+        """Register added, deleted and relabelled pods, and added and relabelled nodes."""
         pods = Action.ADD | Action.DELETE | Action.UPDATE_POD_LABEL
         return (
             Registration(ClusterEvent(Resource.POD, pods), self._after_pod),

@@ -23,7 +23,7 @@ class NodeAffinity(HintPlugin):
     name: ClassVar[str] = names.NODE_AFFINITY
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register nodes that come or change their labels."""
+        """Register added and relabelled nodes."""
         nodes = ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_LABEL)
         return (Registration(nodes, self._after_node),)
 

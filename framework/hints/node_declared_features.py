@@ -20,7 +20,7 @@ class NodeDeclaredFeatures(HintPlugin):
     name: ClassVar[str] = names.NODE_DECLARED_FEATURES
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register nodes that come or change their features, and updates of pods."""
+        """Register added nodes, changes of their features, and updates of pods."""
         nodes = ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_DECLARED_FEATURE)
         pods = ClusterEvent(Resource.POD, Action.UPDATE)
         return (Registration(nodes, self._after_node), Registration(pods, self._after_update))

@@ -16,5 +16,5 @@ class NodeName(HintPlugin):
     name: ClassVar[str] = names.NODE_NAME
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register nodes that come."""
+        """Register added nodes."""
         return (Registration(NODE_ADD),)

@@ -20,7 +20,7 @@ class NodePorts(HintPlugin):
     name: ClassVar[str] = names.NODE_PORTS
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that go and nodes that come."""
+        """Register deleted pods and added nodes."""
         gone = ClusterEvent(Resource.POD, Action.DELETE)
         return (Registration(gone, self._after_deletion), Registration(NODE_ADD))
 

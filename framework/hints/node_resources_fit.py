@@ -81,7 +81,7 @@ class NodeResourcesFit(HintPlugin):
 
 
 def _lacking(wanted: Mapping[str, int], offered: Mapping[str, int]) -> str:
-    """Return the name of something that an empty node lacks for a pod, or an empty text."""
+    """Return a resource that even an empty node lacks for a pod, or an empty string."""
     if offered.get("pods", 0) < 1:
         return "pods"
     return next((name for name, amount in wanted.items() if amount > offered.get(name, 0)), "")

@@ -22,7 +22,7 @@ class NodeUnschedulable(HintPlugin):
     name: ClassVar[str] = names.NODE_UNSCHEDULABLE
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register nodes that come or change their taints, and tolerations."""
+        """Register added nodes, and changes of taints and tolerations."""
         nodes = ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_TAINT)
         tolerations = ClusterEvent(Resource.POD, Action.UPDATE_POD_TOLERATION)
         return (Registration(nodes, self._after_node), Registration(tolerations, self._after_toleration))

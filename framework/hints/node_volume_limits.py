@@ -22,7 +22,7 @@ class NodeVolumeLimits(HintPlugin):
     name: ClassVar[str] = names.NODE_VOLUME_LIMITS
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register limits, pods that go, claims that come and attachments that go."""
+        """Register changed limits, deleted pods, added claims and deleted attachments."""
         return (
             Registration(ClusterEvent(Resource.CSI_NODE, Action.ADD)),
             Registration(ClusterEvent(Resource.CSI_NODE, Action.UPDATE), self._after_limits),

@@ -42,7 +42,7 @@ class PodTopologySpread(HintPlugin):
     name: ClassVar[str] = names.POD_TOPOLOGY_SPREAD
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that come, go or change labels or tolerations, and nodes likewise."""
+        """Register added and deleted pods and nodes, and changes of their labels, tolerations or taints."""
         pods = Action.ADD | Action.DELETE | Action.UPDATE_POD_LABEL | Action.UPDATE_POD_TOLERATION
         nodes = Action.ADD | Action.DELETE | Action.UPDATE_NODE_LABEL | Action.UPDATE_NODE_TAINT
         return (

@@ -63,7 +63,7 @@ TopologyPlacementGenerator registers no events, so every event requeues the pods
 
 
 def check_hints(plugins: Mapping[str, PluginEntry], hints: Mapping[str, type[HintPlugin]]) -> None:
-    """Check that the plugins with hints are those whose entries say so.
+    """Check that exactly the plugins whose entries declare hints have them.
 
     Raises
     ------
@@ -83,9 +83,9 @@ def registrations(plugin: HintPlugin, *, hints: bool = True) -> tuple[Registrati
     ----------
     plugin : HintPlugin
     hints : bool
-        The gate SchedulerQueueingHints. Off: no function is ever called, and a plugin that waits for nodes
-        that come also waits for changes of labels and taints, since the node check of that time may have
-        swallowed the arrival.
+        The gate SchedulerQueueingHints. If it is off, no function is called, and a plugin registered for
+        added nodes is also registered for label and taint changes, because the node pre-check may have
+        filtered out the addition.
     """
     own = plugin.events_to_register()
     waits_for_nodes = any(_about_node(item, Action.ADD) for item in own)
@@ -116,7 +116,7 @@ class HintMap:
         The objects that the plugins' listers see.
     gates : FeatureGates
     plugins : mapping, optional
-        Hints by plugin, where other than upstream's answer.
+        Hints by plugin that replace upstream's.
     """
 
     def __init__(

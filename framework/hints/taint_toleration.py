@@ -21,7 +21,7 @@ class TaintToleration(HintPlugin):
     name: ClassVar[str] = names.TAINT_TOLERATION
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register nodes that come or change their taints, and tolerations."""
+        """Register added nodes, and changes of taints and tolerations."""
         nodes = ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_TAINT)
         tolerations = ClusterEvent(Resource.POD, Action.UPDATE_POD_TOLERATION)
         return (Registration(nodes, self._after_node), Registration(tolerations, self._after_toleration))

@@ -53,7 +53,7 @@ class Verdict:
 
     @property
     def registered(self) -> bool:
-        """Whether the plugin waits for any of the events that the pod is asked about."""
+        """Whether the plugin is registered for any of the events evaluated for the pod."""
         return any(item.registered for item in self.events)
 
     @property

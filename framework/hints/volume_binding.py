@@ -28,7 +28,7 @@ class VolumeBinding(HintPlugin):
     name: ClassVar[str] = names.VOLUME_BINDING
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register everything that volumes are bound by."""
+        """Register every kind that affects volume binding."""
         changed = Action.ADD | Action.UPDATE
         return (
             Registration(ClusterEvent(Resource.STORAGE_CLASS, changed), self._after_class),

@@ -21,7 +21,7 @@ class VolumeRestrictions(HintPlugin):
     name: ClassVar[str] = names.VOLUME_RESTRICTIONS
 
     def events_to_register(self) -> tuple[Registration, ...]:
-        """Register pods that go, nodes and claims that come."""
+        """Register deleted pods, and added nodes and claims."""
         return (
             Registration(ClusterEvent(Resource.POD, Action.DELETE), self._after_deletion),
             Registration(NODE_ADD),

@@ -340,7 +340,7 @@ class Cluster:
 
     @cached_property
     def guards(self) -> Ints:
-        """Each pod's guard (KEP-4664), below every priority where nothing guards it; int64[P]."""
+        """Each pod's guard (KEP-4664), below every priority if nothing guards it; int64[P]."""
         unguarded = np.iinfo(np.int64).min
         return np.array([unguarded if i.guard is None else i.guard for i in self.pods], dtype=np.int64)
 

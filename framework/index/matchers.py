@@ -40,7 +40,7 @@ class Matcher:
 
 
 class MatcherIndex:
-    """All matchers of one cluster, made when first asked for and shared by equal questions.
+    """All matchers of one cluster, created on first use and shared by equal queries.
 
     Parameters
     ----------
@@ -101,7 +101,7 @@ class MatcherIndex:
         return mask
 
     def _candidates(self, namespaces: frozenset[str] | None, selector: CompiledSelector) -> Iterable[int]:
-        """Return a superset of the label classes that can match, small where an `In` requirement helps."""
+        """Return a superset of the label classes that can match, small if an `In` requirement helps."""
         best: list[int] | None = None
         for item in selector.requirements:
             if item.operator == "In":

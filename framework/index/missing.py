@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .cluster import Cluster
 
 _SHOWN: Final = 3
-"""Pods that are named of those that are in the way; the rest are counted."""
+"""The most blocking pods that are named; the rest are counted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Missing:
 
 
 def amount(resource: str, number: int) -> str:
-    """Write an amount as manifests do: cpu is counted in thousandths, everything else in units."""
+    """Format an amount as manifests do: cpu is counted in thousandths, everything else in units."""
     if resource == "cpu":
         return format_quantity(Fraction(number, 1000))
     return format_quantity(Fraction(number))
@@ -79,7 +79,7 @@ def short_of(resource: str, wanted: int, free: int, offered: int) -> Missing:
 
 
 def condition(item: Requirement) -> str:
-    """Write one condition on a label as kubectl's selectors have it."""
+    """Format one label condition in kubectl's selector syntax."""
     match item.operator:
         case "In" if len(item.values) == 1:
             return f"{item.key}={item.values[0]}"
@@ -96,7 +96,7 @@ def condition(item: Requirement) -> str:
 
 
 def selected(selector: CompiledSelector | None) -> str:
-    """Write which pods a selector selects: `with app=web,tier=front`."""
+    """Describe the pods that a selector selects: `with app=web,tier=front`."""
     if selector is None:
         return "with nothing (no selector)"
     if selector.is_empty:
@@ -110,7 +110,7 @@ def label_of(labels: Mapping[str, str], key: str) -> str:
 
 
 def named(cluster: "Cluster", pods: Iterable[int]) -> str:
-    """Name pods, the first few of them."""
+    """List the names of the first few pods."""
     keys = [cluster.pods[j].key for j in pods]
     if len(keys) <= _SHOWN + 1:
         return ", ".join(keys)

@@ -32,7 +32,7 @@ class PodInfo:
     key : str
         `namespace/name`.
     preempts : bool
-        Whether it may look for victims: preemptionPolicy is not Never, and its profile comes as far as that.
+        Whether it may preempt: preemptionPolicy is not Never, and its profile reaches preemption.
     guard : int or None
         KEP-4664: only a preemptor of at least this priority may break this pod's budgets; None if nothing
         guards it, or if the gate is off.
@@ -48,8 +48,7 @@ class PodInfo:
     cls : int
         Equal for incoming pods that no filter or score can distinguish.
     but_claims : int
-        The same for all filters and scores that do not look at resource claims: equal for pods that would be
-        of one class but for the claims that they have.
+        Like `cls`, but ignoring ResourceClaims: equal for pods that differ only in their claims.
     label_cls : int
         Equal for pods of equal namespace and labels.
     unit : int
@@ -170,7 +169,7 @@ def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
 
 
 def without_gated_fields(pod: Pod, gates: FeatureGates) -> Pod:
-    """Return the pod as a scheduler sees it whose gates ignore some of its fields."""
+    """Return the pod without the fields that the scheduler's gates disable."""
     spec = pod.spec
     if (
         (spec.resources or gates.resize_by_sums)

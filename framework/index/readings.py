@@ -75,7 +75,7 @@ class Readings:
         return forgotten
 
     def end(self) -> None:
-        """Take nothing more over, and hand on no table that is too large."""
+        """Stop reusing earlier readings, and drop tables that are too large to pass on."""
         self._pods_before, self._nodes_before = {}, {}
         if len(self.signatures) > _MOST:
             self.signatures, self.resources = {}, ()

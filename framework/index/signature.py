@@ -47,7 +47,7 @@ def _extended(container: Container) -> tuple[Hashable, ...]:
 
 
 def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hashable, ...]:
-    """Return a key that is equal for pods of one class, beside their count class (labels, terms, ports).
+    """Return a key that is equal for pods of one class, apart from their labels, terms and ports.
 
     Parameters
     ----------

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 NO_END: Final = 2**31
-"""More pods than any count can ask for."""
+"""More pods than any count can require."""
 
 
 def desired_count_shortfall(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:

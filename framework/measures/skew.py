@@ -38,7 +38,7 @@ class DomainCounts:
     domain_of: npt.NDArray[np.int32]
 
     def skew(self, node: int, newcomers: int) -> int | None:
-        """Skew of the node's domain with so many more pods in it; None on a node without the key."""
+        """Skew of the node's domain with this many more pods in it; None on a node without the key."""
         domain = int(self.domain_of[node])
         return None if domain < 0 else self.counts.get(domain, 0) + newcomers - self.minimum
 

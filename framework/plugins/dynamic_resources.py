@@ -93,7 +93,7 @@ class _Pod:
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """A node; pods that come and go change nothing."""
+    """A node; adding or removing pods has no effect."""
 
     pod: _Pod
     state: "State"
@@ -137,7 +137,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     # -- before the nodes --
 
     def is_settled(self, i: int) -> bool:
-        """Whether the pod has no claims, and asks for nothing that devices may serve."""
+        """Whether the pod has no claims, and requests no resource that devices may serve."""
         return self._index is None or not self._index.asks(i)
 
     def pre_filter(self, state: "State", i: int) -> _Pod | Status | None:
@@ -217,7 +217,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return self.filter_passed(data, state, i, np.ones(self.cluster.n_nodes, dtype=np.bool_))
 
     def filter_passed(self, data: _Pod, state: "State", i: int, passed: Bools) -> Verdicts:
-        """Judge the nodes that passed everything else; the allocator is not asked about the others."""
+        """Filter the nodes that passed all other plugins; the allocator skips the rest."""
         assert state.claims is not None
         if data.stale:
             return np.full(self.cluster.n_nodes, NO_ROOM, dtype=np.uint8)
@@ -236,7 +236,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return _Fork(data, state, n)
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node: that claims cannot be allocated is said before that others are out of reach."""
+        """Filter the node; an allocation failure is reported before unreachable claims."""
         verdict = self._answer(fork.pod, fork.state, fork.node).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
@@ -297,7 +297,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return (answers.permitted if permitted else answers).at(state.claims, n)
 
     def _error(self, data: _Pod, answer: Answer) -> str:
-        """Write the error that an answer is."""
+        """Return the error for an allocator result."""
         assert answer.refusal is not None
         keys = (*data.free, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
         return answer.refusal.message(keys[answer.claim])
@@ -305,7 +305,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def _divide(
         self, index: DeviceIndex, i: int, specs: Sequence[ClaimSpec], extended: Sequence[str]
     ) -> list[tuple[Bools, Answers | None]]:
-        """Find the allocator's answers: others where nodes offer other extended resources themselves."""
+        """Find the allocator's results for each group of nodes that offer the same extended resources."""
         divided: list[tuple[Bools, tuple[str, ...]]] = [(self._everywhere, ())]
         for resource in extended:
             own = offered(self.cluster, resource)
@@ -324,7 +324,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return found
 
     def _answers_to(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> Answers | None:
-        """Return the answers to some claims, the same for all pods that ask for the same."""
+        """Return the results for some claims, shared by all pods with equal requests."""
         if not specs:
             return None
         key = tuple(spec.number for spec in specs)

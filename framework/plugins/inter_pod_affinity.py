@@ -1,4 +1,4 @@
-"""InterPodAffinity: pods that want to be, or must not be, in one domain with others.
+"""InterPodAffinity: pods that must, or must not, share a domain with others.
 
 Three counts decide, each by domain of a topology key:
 
@@ -93,7 +93,7 @@ class _Preference:
 
 
 _Wish = tuple[Domains, Matcher, int]
-"""A preferred term: over which domains, whose pods count, and the weight of each (negative: stay away)."""
+"""A preferred term: its domains, the pods that count, and the weight of each (negative: repel)."""
 
 
 class InterPodAffinity(FilterPlugin, ScorePlugin):

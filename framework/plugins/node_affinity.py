@@ -66,7 +66,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return verdicts
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say whose affinity it was."""
+        """Report whether the pod's or the profile's affinity failed."""
         return (REASON_ADDED if verdict == _ADDED else REASON,)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:

@@ -110,7 +110,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return self._judge(data, nodes, block(state.requested, data.at, nodes), state.pod_count[nodes])
 
     def judge_beside(self, data: Wanted, state: "State", nodes: Nodes, expected: "Expected") -> Verdicts:
-        """Judge some nodes as if the pods that are expected there had come."""
+        """Filter some nodes as if their nominated pods were present."""
         taken = block(state.requested, data.at, nodes) + block(expected.usage, data.at, nodes)
         return self._judge(data, nodes, taken, state.pod_count[nodes] + expected.count[nodes])
 
@@ -177,7 +177,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             fork.free[k] -= int(usage[r])
 
     def take_slots(self, fork: _Fork, count: int) -> None:
-        """Let so many pods without requests be on the node, or fewer."""
+        """Add this many pods without requests to the node, or remove them."""
         fork.slots -= count
 
     def check(self, fork: _Fork) -> int:
@@ -252,7 +252,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
 
 def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[bool]:
-    """Say for each resource of the cluster whether the plugin looks at it: extended ones may be ignored."""
+    """Return whether the plugin checks each resource of the cluster; extended ones may be ignored."""
     ignored, groups = set(fit.ignored_resources), set(fit.ignored_resource_groups)
     return [
         not (extended_resource(name) and (name in ignored or name.split("/")[0] in groups))

@@ -170,7 +170,7 @@ class NodeVolumeLimits(FilterPlugin):
         return new
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Return for each driver how many volumes are too many, or the drivers that are not there."""
+        """Return each driver's number of excess volumes, or the missing drivers."""
         if verdict == _ABSENT:
             return tuple(
                 Missing(driver, f"the driver {driver} is not installed here", facts={"driver": driver})
@@ -187,5 +187,5 @@ class NodeVolumeLimits(FilterPlugin):
         return tuple(found)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Return the reason: the node is full, or a driver is not there."""
+        """Return the reason: the node is full, or a driver is missing."""
         return (REASON,) if verdict == _FULL else (ABSENT.format(driver=fork.absent[0]),)

@@ -42,7 +42,7 @@ _INFINITE: Final = 2**31 - 1
 _HOSTNAME: Final = "kubernetes.io/hostname"
 
 _FEW_DOMAINS: Final = 32
-"""Up to so many, plain numbers are faster than arrays."""
+"""Up to this many domains, plain numbers are faster than arrays."""
 
 
 @dataclass(slots=True, eq=False)
@@ -62,7 +62,7 @@ class _Rule:
     _present: list[bool]
 
     def least(self, counts: Ints) -> int:
-        """Return the smallest count of a domain that is there, infinite if there is none."""
+        """Return the smallest count of an existing domain, infinite if there is none."""
         if len(counts) > _FEW_DOMAINS:
             return int(counts.min(initial=_INFINITE, where=self.exists))
         return min(compress(counts.tolist(), self._present), default=_INFINITE)
@@ -222,7 +222,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return verdicts
 
     def add(self, fork: _Fork, j: int) -> None:
-        """Count pod j, terminating or not, and also for a selector that asks for nothing."""
+        """Count pod j, terminating or not, even for an empty selector."""
         self._change(fork, j, 1)
 
     def remove(self, fork: _Fork, j: int) -> None:

@@ -7,6 +7,6 @@ from ...models.kubernetes.pod import Pod
 
 
 def gates_message(pod: Pod) -> str:
-    """Write why a gated pod waits: PreEnqueue's reason, UnschedulableAndUnresolvable."""
+    """Return why a gated pod waits: PreEnqueue's reason, UnschedulableAndUnresolvable."""
     gates = " ".join(gate.name for gate in pod.spec.scheduling_gates)
     return f"waiting for scheduling gates: [{gates}]"

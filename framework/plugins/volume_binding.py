@@ -113,7 +113,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         return binder_of(self.cluster).judge(data)
 
     def fork(self, data: Need, state: "State", i: int, n: int) -> _Fork:
-        """Return the node; pods that come and go change nothing about volumes."""
+        """Return the node; adding or removing pods does not affect volumes."""
         return _Fork(data, n)
 
     def check(self, fork: _Fork) -> int:
@@ -136,5 +136,5 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         )
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say everything that is wrong with the node."""
+        """Return all reasons for which the node fails."""
         return tuple(reason for bit, reason in REASONS if verdict & bit)

@@ -1,7 +1,7 @@
 """VolumeZone: a volume that carries zone or region labels is used in these zones and regions.
 
 Nodes without any such label take every volume.  A label in the old spelling is compared with the node's label
-in the old spelling, or where the node lacks it in the new one; never the other way round.
+in the old spelling, or if the node lacks it in the new one; never the other way round.
 
 Source: kube-scheduler 1.34.1 plugins/volumezone.
 """

@@ -26,10 +26,9 @@ class QueueCounts:
     incoming : Counter of (queue, event)
         `scheduler_queue_incoming_pods_total`.
     hints : Counter of (plugin, event, verdict)
-        Questions that hint functions were asked, as upstream counts them in
-        `scheduler_queueing_hint_execution_duration_seconds`: one for each waiting pod, with the verdict
-        `Queue`, `QueueSkip` or `Error`. The profile's plugins are asked in their order until one says Queue
-        (upstream leaves the order to chance).
+        The hint evaluations, as upstream counts them in `scheduler_queueing_hint_execution_duration_seconds`:
+        one for each pending pod, with the verdict `Queue`, `QueueSkip` or `Error`. The profile's plugins run
+        in order until one returns Queue (upstream's order is random).
     evaluations : int
         How often a function actually ran: once for each set of equivalent pods.
     """

@@ -134,10 +134,10 @@ class EventHandlers:
             self._queue.move_all(occurrence, self._preselected(occurrence))
 
     def _preselected(self, occurrence: Occurrence) -> Iterable[QueuedPod] | None:
-        """Return the pods that are asked about without hints; None for all.
+        """Return the pods to consider without hints; None for all.
 
-        A node that comes or changes is held against each pod first, and pods that come or change are only of
-        interest to pods that look at other pods.
+        An added or changed node is first pre-checked against each pod. Added or changed pods only concern
+        pods whose rules depend on other pods.
         """
         waiting = self._queue.unschedulable
         changed = occurrence.new

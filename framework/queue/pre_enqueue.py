@@ -60,14 +60,14 @@ class PreEnqueue:
         }
 
     def run(self, item: QueuedPod) -> bool:
-        """Ask the plugins whether a pod may enter, the one that last refused first.
+        """Run the PreEnqueue plugins for a pod, starting with the one that last rejected it.
 
         A plugin that refuses becomes the pod's gating plugin, and one of its rejectors.
 
         Returns
         -------
         bool
-            Whether all let it in.
+            Whether all plugins admit it.
         """
         checks = self._checks[item.scheduler]
         order = checks
@@ -102,7 +102,7 @@ class PreEnqueue:
 def _called(profile: Profile) -> tuple[str, ...]:
     """Return the plugins that a profile calls; gates hold in any, for the API server binds no gated pod.
 
-    So do gangs, as in a round: no profile says that it does without them.
+    Gangs also apply in every profile, as in a round.
     """
     return tuple(dict.fromkeys((*profile.points[PRE_ENQUEUE], names.SCHEDULING_GATES, names.GANG_SCHEDULING)))
 

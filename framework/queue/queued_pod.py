@@ -34,7 +34,7 @@ class QueuedPod:
     gating_plugin : str
         Whose PreEnqueue keeps it out; empty if none does.
     expiration : int or None
-        When its backoff ends, once that was asked.
+        The cached end of its backoff.
     traits : dict
         The cached fields of `traits_of` that each plugin's hints read.
     traits_of : Pod or None
@@ -44,7 +44,7 @@ class QueuedPod:
     uid : str
         Distinguishes it from a later pod of the same name.
     scheduler : str
-        The profile that it asks for.
+        The name of its profile.
     """
 
     pod: Pod

@@ -24,7 +24,7 @@ class Strategy(IntEnum):
     """It stays where it is."""
     AFTER_BACKOFF = 1
     IMMEDIATELY = 2
-    """Its last attempt was not wasted: the plugin that now says Queue had answered Pending."""
+    """Its last attempt was not wasted: the plugin that now returns Queue had returned Pending."""
 
 
 class Judge:
@@ -90,7 +90,7 @@ class Judge:
     def woken(self, waiting: UnschedulablePods, happened: Occurrence) -> dict[QueuedPod, Strategy]:
         """Find all waiting pods that an event wakes.
 
-        Only the groups of plugins that wait for the event are looked at, and each is asked about once.
+        Only the groups of plugins registered for the event are considered, each of them once.
 
         Returns
         -------
@@ -116,7 +116,7 @@ class Judge:
 
 
 class _Survey:
-    """One event, asked about group by group. A settled pod has its answer and is not asked about again."""
+    """The evaluation of one event, group by group. A settled pod is not evaluated again."""
 
     def __init__(self, judge: Judge, waiting: UnschedulablePods, happened: Occurrence) -> None:
         self.found: dict[QueuedPod, Strategy] = {}
@@ -129,7 +129,7 @@ class _Survey:
         self._own = changed.key if isinstance(changed, Pod) else ""
 
     def ask(self, plugin: str, registration: Registration, group: Group) -> None:
-        """Ask about the changed pod alone and about all others of a group at once."""
+        """Evaluate the changed pod individually, and all other pods of a group together."""
         own = group.pods.get(self._own)
         if own is not None and own in self._settled:
             own = None

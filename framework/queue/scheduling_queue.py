@@ -265,7 +265,7 @@ class SchedulingQueue:
         self._in_flight.start(item)
 
     def fail(self, item: QueuedPod, plugins: Collection[str] = (), pending: Collection[str] = ()) -> None:
-        """Take back a pod whose attempt failed.
+        """Requeue a pod whose attempt failed.
 
         Parameters
         ----------
@@ -336,7 +336,7 @@ class SchedulingQueue:
         ----------
         happened : Occurrence
         among : iterable of QueuedPod, optional
-            Only these unschedulable pods are asked about. Without it all are.
+            The unschedulable pods to consider; all by default.
         """
         if not self._judge.of_interest(happened.event):
             return

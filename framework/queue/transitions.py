@@ -1,7 +1,7 @@
 """Transitions of waiting pods between the queues of kube-scheduler.
 
-A pod is tried next (active), pays for a failed attempt (backoff), or waits for an event or a gate
-(unschedulable). PreEnqueue is asked on the way.
+A pod is tried next (active), backs off after a failed attempt (backoff), or waits for an event or a gate
+(unschedulable). PreEnqueue runs on the transitions.
 
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (moveToActiveQ, moveToBackoffQ).
 """
@@ -35,7 +35,7 @@ class Transitions:
         Learns of nominations when a pod enters activeQ.
     counts : QueueCounts
     pop_early : bool
-        The gate SchedulerPopFromBackoffQ: PreEnqueue is asked on entry to backoffQ, not on leaving it.
+        The gate SchedulerPopFromBackoffQ: PreEnqueue runs on entry to backoffQ, not on leaving it.
     """
 
     def __init__(

@@ -84,7 +84,7 @@ class Group:
     cycle : WorkloadCycle
         The variant that schedules it.
     parent : str
-        Name of the CompositePodGroup that the group is a child of; empty for none, and where the scheduler
+        Name of the CompositePodGroup that the group is a child of; empty for none, and if the scheduler
         overlooks such parents.
     """
 
@@ -226,7 +226,7 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
 
 
 def _cycle_of(cluster: "Cluster", pods: Sequence[int]) -> WorkloadCycle:
-    """Return the text of the workload cycle of the first pod whose schedulerName has a profile."""
+    """Return the workload cycle variant of the first pod whose schedulerName has a profile."""
     profiles = (cluster.profiles.get(cluster.pods[i].scheduler) for i in pods)
     return next((p.workload_cycle for p in profiles if p is not None), cluster.release.workload_cycle)
 

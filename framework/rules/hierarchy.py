@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 _GATE: Final = "CompositePodGroup"
 _TRANSLATED_LEVELS: Final = 32
 QUORUM: Final = "tree to meet quorum"
-"""How upstream's text ends where a tree lacks groups, or one that it refers to."""
+"""The end of upstream's message for a tree that lacks groups, or a group that it refers to."""
 
 
 class Child(NamedTuple):

@@ -72,7 +72,7 @@ WORDS: Final[Mapping[Stays, str]] = {
     "exceeds-quota": "the replacements are larger and together exceed a ResourceQuota",
     "shared-volume": "it shares a ReadWriteOnce volume with a pod that stays",
 }
-"""Each reason, said of the pod."""
+"""The description of each reason, with the pod as its subject."""
 
 
 @dataclass(frozen=True)

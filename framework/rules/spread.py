@@ -255,7 +255,7 @@ def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple
 def count_matcher(cluster: "Cluster", constraint: SpreadConstraint) -> Matcher | None:
     """Return the matcher of the pods that a constraint counts; None if it counts none.
 
-    Counting ignores a selector that asks for nothing, although such a selector matches the pod itself.
+    Counting ignores an empty selector, although such a selector matches the pod itself.
     """
     if constraint.selector is None or constraint.selector.is_empty:
         return None

@@ -35,7 +35,7 @@ def require_supported(cluster: "Cluster") -> None:
 
 
 def _half_devices(cluster: "Cluster") -> Iterator[str]:
-    """Find profiles that choose devices and never write them down.
+    """Find profiles that choose devices but never record the allocation.
 
     Claims would stay in allocation for ever, or be reallocated by every pod.
     """

@@ -95,7 +95,7 @@ def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reas
 
 
 def _spent(cluster: "Cluster", state: "State") -> Ledger:
-    """Return the budgets after those that are gone have used them."""
+    """Return the budgets after charging the pods that are gone."""
     ledger = Ledger(cluster)
     bound = cluster.memo("bound pods", lambda: np.array(cluster.bound, dtype=np.int64))
     gone = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]

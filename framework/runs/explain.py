@@ -205,7 +205,7 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
 
 
 def _of_member(state: State, member: Member, ledger: Ledger) -> _Moment:
-    """Look at a pod of a group beside the members that were placed before it."""
+    """Evaluate a group's pod together with the members that were placed before it."""
     cycle = member.cycle
     if cycle.result is not None:
         state = cycle.result.state
@@ -227,7 +227,7 @@ def _outcome(cluster: Cluster, moment: _Moment) -> dict[str, Any]:
 
 
 def _nodes(cluster: Cluster, moment: _Moment) -> list[dict[str, Any]]:
-    """Write a row for each node: those that fit by their totals, the others the nearest first."""
+    """Return a row for each node: feasible ones by their totals, then the nearest misses."""
     cycle, state = moment.cycle, moment.state
     if not cluster.n_nodes:
         return []
@@ -282,7 +282,7 @@ def _rejections(
 ) -> Iterator[tuple[int, list[Rejection]]]:
     """Ask every filter about every node, upstream's own answer first.
 
-    A filter that is asked in turn only speaks about nodes that pass the others.
+    A filter that runs last reports only on nodes that pass the others.
     """
     i = cycle.pod
     refusal = result.pre_filter
@@ -296,7 +296,7 @@ def _rejections(
         else:
             found = _asked(result, state, i, n, nominations.get(n, ()))
             if not found and n in nominations:
-                found = _asked(result, state, i, n, ())  # nothing may rest on a pod that may never come
+                found = _asked(result, state, i, n, ())  # a result must not depend on a nominated pod
             yield n, found
 
 

@@ -133,7 +133,7 @@ class _Movable:
         return sorted(nodes, key=lambda node: (len(self.on[node]), node))
 
     def at_most(self) -> int:
-        """Return how many nodes beside the free ones can be free at most.
+        """Return an upper bound on the further nodes that can be emptied.
 
         The other nodes must hold all movable pods. Each contributes its capacity less its immovable pods, or
         its current load if that is larger.

@@ -87,7 +87,7 @@ class _Run:
         self.outcome = GreedyOutcome(self._state)
 
     def one_pass(self) -> bool:
-        """Try every waiting pod once, let victims leave and nominated pods bind; say whether it mattered."""
+        """Try each pending pod, remove victims and bind nominated pods; return whether anything changed."""
         self.outcome.passes += 1
         before = len(self.outcome.steps)
         leaving: dict[int, int] = {}
@@ -115,7 +115,7 @@ class _Run:
         return lost and not again
 
     def _try(self, i: int, leaving: dict[int, int]) -> None:
-        """Run a pod's cycle; nothing happens where a pod like it has just failed and nothing has changed."""
+        """Run a pod's cycle, unless an equivalent pod has just failed and nothing has changed."""
         state = self._state
         key = (kind_of(self._cluster, state, i), state.version, state.nominations_version)
         if i not in state.nominated and key in self._hopeless:
@@ -188,7 +188,7 @@ class _Run:
             self._state.remove(j)
 
     def _settle_nominations(self) -> bool:
-        """Bind nominated pods where their node still takes them; say whether any lost its nomination."""
+        """Bind nominated pods that still fit their node; return whether any lost its nomination."""
         lost = False
         nominated = {i for i in self._waiting if i in self._state.nominated}
         for unit in units(self._cluster, [i for i in self._waiting if i in nominated], first=False):
@@ -217,7 +217,7 @@ class _Run:
         return framework_for(self._cluster, i).filter_nominated(later, i, node).ok
 
     def _settle(self, pods: Sequence[int], group: Group | None) -> bool:
-        """Bind the nominated pods of a unit that pass, if enough do; say whether any lost its nomination."""
+        """Bind a unit's nominated pods that pass, if enough do; return whether any lost its nomination."""
         state, waiting = self._state, 0
         bound: list[tuple[int, int]] = []
         nodes = {i: state.nominated[i] for i in pods}

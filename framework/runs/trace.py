@@ -78,7 +78,7 @@ def _clear(cluster: Cluster, document: dict[str, Any], cleared: Sequence[int]) -
 
 
 def _members(cluster: Cluster, state: State, cycle: "GroupCycle", ledger: Ledger) -> list[dict[str, Any]]:
-    """Write the cycles of a group's members, each with its group and placement; let them happen."""
+    """Describe and apply the cycles of a group's members, each with its group and placement."""
     documents: dict[int, dict[str, Any]] = {}
     for member in cycle.members(state, ledger):
         own = member.cycle

@@ -21,7 +21,7 @@ _Key = tuple[int, bool, Bins | None]
 
 
 class Counters:
-    """The counters of one state, each made when it is first asked for.
+    """The counters of one state, each created on first use.
 
     Parameters
     ----------
@@ -60,7 +60,7 @@ class Counters:
 
         Returns
         -------
-        int64[N], or int64[bins.size + 1] with what is left out at the end
+        int64[N], or int64[bins.size + 1] with the count of excluded nodes at the end
             Live: it follows later changes, and is not to be written to.
         """
         key = (matcher.number, terminating is not None, bins)

@@ -30,7 +30,7 @@ class DirtyNodes:
         self._moment: Moment | None = None  # several caches ask between two changes
 
     def note(self, n: int) -> None:
-        """Write down that node n has changed."""
+        """Record that node n has changed."""
         if len(self._nodes) >= _LONGEST:
             self._nodes.clear()
             self._series = next(_series)

@@ -85,7 +85,7 @@ class Nominations:
         self.dirty_nodes = DirtyNodes()
 
     def fly(self, pods: Iterable[int]) -> None:
-        """Let these pods be in flight, and no others."""
+        """Set the pods that are in flight."""
         self.in_flight = frozenset(pods)
         self._expected.clear()
         self.dirty_nodes = DirtyNodes()
@@ -189,7 +189,7 @@ class Nominations:
         other.node_of = dict(self.node_of)
         other._on = dict(self._on)
         other._at = self._at.copy()
-        other._expected = {}  # most copies are never asked
+        other._expected = {}  # most copies never need it
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()
         return other

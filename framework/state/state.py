@@ -248,7 +248,7 @@ class State:
             self.nominations_version = next(_versions)
 
     def fly(self, pods: Iterable[int]) -> None:
-        """Let pods be in flight, and no others: of their nominations others see no more than a slot each."""
+        """Set the pods in flight; other pods see each of their nominations as only a pod slot."""
         self.nominations.fly(pods)
         self.nominations_version = next(_versions)
 

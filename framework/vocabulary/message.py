@@ -15,7 +15,7 @@ NO_NODES: Final = "no nodes available to schedule pods"
 def fit_error(
     n_nodes: int, statuses: Iterable[Status], *, pre_filter: Status | None = None, post_filter: str = ""
 ) -> str:
-    """Write why a pod fits nowhere.
+    """Return the message for a pod that fits no node.
 
     Parameters
     ----------

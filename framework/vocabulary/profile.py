@@ -97,7 +97,7 @@ class Profile:
 
     @property
     def preempts(self) -> bool:
-        """Whether PostFilter comes as far as looking for victims.
+        """Whether PostFilter reaches preemption.
 
         A DynamicResources that comes before, and whose PreFilter never ran, ends it in an error.
         """
@@ -120,7 +120,7 @@ class Profile:
 
     @property
     def looks_at_devices(self) -> bool:
-        """Whether devices have a say in where a pod can go."""
+        """Whether devices affect the placement of pods."""
         return self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER, FILTER)
 
     @property
@@ -207,7 +207,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     Raises
     ------
     KubestowError
-        For a plugin that is not known or has no such extension point, and where nothing sorts or binds:
+        For a plugin that is not known or has no such extension point, and if nothing sorts or binds:
         kube-scheduler does not start with such a profile.
     """
     plugins = profile.plugins

@@ -70,7 +70,7 @@ def by_name(table: str, items: Iterable[N]) -> dict[str, N]:
 
 
 def check_points(entries: Iterable[PluginEntry], points: Sequence[str]) -> None:
-    """Check that each plugin has an extension point, and none that is not there.
+    """Check that each plugin has an extension point, and no unknown one.
 
     Raises
     ------

@@ -61,10 +61,10 @@ class Release:
         Whether the counters of a device that a taint or a constraint turns down stay taken for the rest of
         the search on that node.
     empty_offers : bool
-        Whether a node whose allocatable names an extended resource with 0 offers it itself, so that its
-        devices are not asked for it.
+        Whether an allocatable of 0 for an extended resource counts as the node offering it, so that its
+        devices are not used for it.
     workload_cycle : WorkloadCycle
-        How groups are scheduled where a profile does not say.
+        The workload cycle of profiles that do not choose one.
     current_cycle : WorkloadCycle
         The variant that `Current` selects in a profile.
     gang_jobs : bool
@@ -81,8 +81,8 @@ class Release:
     absent_points : mapping
         Plugin to the extension points that it got later.
     gates : mapping
-        Upstream's defaults of the gates that it has; they decide nothing here, where every gate is on whose
-        fields an input uses.
+        Upstream's defaults of its gates. They have no effect here, since every gate whose fields an input
+        uses is on.
     """
 
     version: KubeVersion

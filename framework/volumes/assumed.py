@@ -102,7 +102,7 @@ class Assumed:
             shelf.give(v)
 
     def copy(self, cluster: "Cluster | None" = None) -> "Assumed":
-        """Return an independent copy, for another cluster where one is given: its volumes are the same."""
+        """Return an independent copy, for another cluster if one is given: its volumes are the same."""
         other = type(self)(cluster or self._cluster)
         other.volume_of = dict(self.volume_of)
         other.taken = dict(self.taken)

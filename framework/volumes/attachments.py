@@ -67,8 +67,8 @@ class Attachments:
     Attributes
     ----------
     limits : dict
-        Driver to int64[N]: how many volumes a node may attach, `UNLIMITED` where nothing is said; also for
-        drivers that must be there.
+        For each driver, int64[N]: how many volumes a node may attach, `UNLIMITED` if unspecified. Required
+        drivers are included.
     absent : dict
         Driver that must be there (`preventPodSchedulingIfMissing`) to bool[N]: the nodes that lack it.
     held : dict

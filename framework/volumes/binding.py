@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 OUT_OF_REACH: Final = 1
 NO_VOLUME: Final = NOWHERE
-"""2: neither is there a volume to bind nor can one be made."""
+"""2: no volume can be bound or provisioned."""
 GONE: Final = 8
 """A claim's volume does not exist."""
 ALL: Final = OUT_OF_REACH | NO_VOLUME | NO_SPACE | GONE
@@ -49,7 +49,7 @@ class Need:
     pinned : tuple of Unbound
         Claims whose volume is being made for `node`.
     node : int
-        `ANY_NODE` where nothing is being made.
+        `ANY_NODE` if nothing is being made.
     split : bool
         Whether volumes are being made for different nodes: no node will do.
     open : tuple of (Unbound, Shelf)

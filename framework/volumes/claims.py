@@ -72,7 +72,7 @@ class PodClaims:
 
 
 class Claims:
-    """The claims of a cluster's pods, read when first asked for.
+    """The claims of a cluster's pods, parsed on first use.
 
     Attributes
     ----------
@@ -162,5 +162,5 @@ def claims_of(cluster: "Cluster") -> Claims:
 
 
 def not_found(name: str) -> str:
-    """Write that a claim does not exist, as the API says it."""
+    """Return the API's message for a claim that does not exist."""
     return f'persistentvolumeclaim "{name}" not found'

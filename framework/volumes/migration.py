@@ -1,7 +1,7 @@
 """In-tree volumes that are migrated to a CSI driver.
 
 NodeVolumeLimits counts such a volume for its driver; VolumeBinding translates the zone in the volume's node
-affinity to the driver's own label, where the node says that its kubelet has migrated.
+affinity to the driver's own label, if the node says that its kubelet has migrated.
 
 Sources: csi-translation-lib plugins (aws_ebs.go, gce_pd.go, azure_disk.go, openstack_cinder.go, portworx.go,
 in_tree_volume.go); kube-scheduler 1.34.1 plugins/nodevolumelimits/utils.go, plugins/volumebinding/binder.go.

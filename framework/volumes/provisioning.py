@@ -70,7 +70,7 @@ def _allowed(cluster: "Cluster", found: StorageClass) -> Bools:
 
 
 def _enough(cluster: "Cluster", storage: Storage, found: StorageClass, wish: Wish) -> Bools:
-    """Return which nodes have access to enough free storage, where the driver reports it."""
+    """Return which nodes have access to enough free storage, if the driver reports it."""
     if not wish.sized or not storage.drivers.get(found.provisioner, False):
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)

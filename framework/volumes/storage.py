@@ -108,7 +108,7 @@ def is_bound(claim: PersistentVolumeClaim) -> bool:
 
 
 def requested(claim: PersistentVolumeClaim) -> Quantity:
-    """Return how many bytes a claim asks for."""
+    """Return the bytes that a claim requests."""
     return claim.spec.resources.requests.get("storage", _ZERO)
 
 
@@ -120,7 +120,7 @@ def capacity_of(volume: PersistentVolume) -> Quantity:
 def reachable(cluster: "Cluster", selector: "CompiledNodeSelector | None") -> Bools:
     """Return which nodes a volume's node affinity takes; bool[N], shared between equal affinities.
 
-    Only labels are compared: upstream asks with a node without a name, which leaves conditions on fields out.
+    Only labels are compared: upstream passes a node without a name, which ignores conditions on fields.
     """
     if selector is None:
         return cluster.memo("every node", lambda: np.ones(cluster.n_nodes, dtype=np.bool_))

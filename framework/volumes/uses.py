@@ -82,7 +82,7 @@ class Uses:
 
 
 def with_volumes(cluster: "Cluster") -> Bools:
-    """Return which pods have volumes that scheduling looks at; bool[P], shared."""
+    """Return which pods have volumes that affect scheduling; bool[P], shared."""
 
     def judge() -> Bools:
         mask = np.zeros(len(cluster.pods), dtype=np.bool_)

@@ -76,7 +76,7 @@ def walk(
 def _tried(
     cluster: "Cluster", state: "State", i: int, hopeless: dict[int, tuple[int, Cycle]]
 ) -> Cycle | None:
-    """Return the cycle of a pod like this one that has just failed, where nothing has changed since."""
+    """Return the cycle of a pod like this one that has just failed, if nothing has changed since."""
     version, cycle = hopeless.get(cluster.pods[i].cls, (0, None))
     if cycle is None or version != state.version or i in state.nominated:
         return None

@@ -61,7 +61,7 @@ class TreeCycle(PlacedCycle):
                 yield _told(self, Cycle(i), "", self.refusal, keys[i])
 
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
-        """Write the tree's entry as that of a group, with the groups that were tried, parents first."""
+        """Return the tree's trace entry, with the groups that were tried, parents first."""
         written = PlacedCycle.document(self, state, ledger)
         if written is None:
             return None
@@ -176,7 +176,7 @@ def _told(tree: TreeCycle, own: Cycle, message: str, refusal: str, group: str, p
 
 
 def _entry(node: Trial) -> dict[str, Any]:
-    """Write a group of a tree as it came out, its placement as far as one was tried."""
+    """Describe the outcome of a tree's group, with its placement if one was tried."""
     group = node.info.group
     kind = "compositePodGroup" if isinstance(group, Composite) else "podGroup"
     status = "Error" if node.error else "Unschedulable" if node.refusal else "Success"

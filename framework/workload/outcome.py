@@ -93,7 +93,7 @@ class GroupCycle(ABC):
 
     @abstractmethod
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
-        """Write the group's entry of a trace, None if there was no cycle of the group."""
+        """Return the group's trace entry; None if the group had no cycle."""
 
     def happen(self, state: "State", ledger: "Ledger") -> Mapping[int, Sequence[int]]:
         """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""

@@ -83,7 +83,7 @@ class PlacedCycle(GroupCycle):
         return [Cycle(i) for i in self.info.pods]
 
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
-        """Write the placement that the members' cycles are of: the others' outcomes are not kept."""
+        """Describe the placement of the members' cycles; the other placements' outcomes are not kept."""
         cluster, tried = self.variant.cluster, self.attempt
         if self.error and tried is None and self.info.group.waits is not None:
             return None

@@ -56,7 +56,7 @@ def pods_fitting(
             count[k] += 1
     wanted = wanted_room(cluster, like)
     room = cluster.allowed_pods[nodes] - state.pod_count[nodes] - count
-    if wanted is None:  # nothing but the number of pods is an end
+    if wanted is None:  # only the group's size is a limit
         room = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
     for r, amount in enumerate(wanted or ()):
         if amount > 0:

@@ -147,7 +147,7 @@ class _Reprieve:
         self._local = all(self._is_local(i) for i in assignment)
 
     def _is_local(self, i: int) -> bool:
-        """Whether the filters look at nothing but the pods of one node when pod i comes to it."""
+        """Whether the filters for pod i depend only on the pods of its own node."""
         spec = self._cluster.pods[i].pod.spec
         return not (hard_constraints(self._cluster, i) or spec.volumes or spec.resource_claims) and (
             self._cluster.pods[i].terms == PodTerms()

@@ -39,7 +39,7 @@ class Room:
 
     @cached_property
     def _per_node(self) -> Ints:
-        """How many pods that ask for the members' minimum of everything each node could take; int64[N]."""
+        """How many pods with the members' minimum requests fit on each node; int64[N]."""
         cluster, state = self._cluster, self._state
         possible = np.zeros(cluster.n_nodes, dtype=np.bool_)
         for pod_set in self._info.pod_sets:
@@ -79,7 +79,7 @@ class Room:
         return devices_needed(self._cluster, self._state, self._info)
 
     def too_small(self, placement: Placement, needed: int) -> bool:
-        """Whether a placement cannot take so many more members."""
+        """Whether a placement cannot take this many more members."""
         if needed <= 0:
             return False
         nodes, cluster, state = placement.nodes, self._cluster, self._state

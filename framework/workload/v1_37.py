@@ -40,7 +40,7 @@ class V1_37(WorkloadCycleVariant):
         return max(1, len(placements) * min(self._percentage or 100, 100) // 100)
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Say so also for a group without constraint, whose one placement is the whole cluster."""
+        """Report it even for an unconstrained group, whose one placement is the whole cluster."""
         return self.cluster.gates.enabled("TopologyAwareWorkloadScheduling")
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:

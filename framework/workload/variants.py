@@ -71,11 +71,11 @@ class WorkloadCycleVariant(ABC):
         """Return the best of at least one feasible placement, given in the order of their names."""
 
     def most(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
-        """Return a rank that no assignment in a placement can beat, where `choose` goes by rank."""
+        """Return an upper bound on the rank of a placement's assignments, if `choose` uses ranks."""
         return (inf,)
 
     def rank(self, state: "State", info: PodGroupInfo, candidate: Candidate) -> Rank:
-        """Return the rank of a candidate, where `choose` goes by rank."""
+        """Return the rank of a candidate, if `choose` uses ranks."""
         return ()
 
     def counts_placements(self, info: PodGroupInfo) -> bool:

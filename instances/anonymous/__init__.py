@@ -1,4 +1,4 @@
-"""Snapshots that may be shared: other names for everything, and the same round.
+"""Snapshots that are safe to share: the same round, with every name replaced.
 
 The objects are traversed twice: first to collect every name (`words`), then to write the new ones. `roles`
 classifies each string of an object; a string without a role is omitted.

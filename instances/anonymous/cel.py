@@ -40,7 +40,7 @@ class Selector:
     Attributes
     ----------
     opaque : bool
-        Whether its texts cannot have other words.
+        Whether its strings cannot be replaced.
     """
 
     def __init__(self, expression: str) -> None:
@@ -58,14 +58,14 @@ class Selector:
         self.opaque = _OPAQUE in self._uses.values() or any(map(self._unsafe_call, range(len(self._meant))))
 
     def rewritten(self, domain: Callable[[str], str], value: Callable[[str], str]) -> str:
-        """Return the expression with other texts, without its comments.
+        """Return the expression with its strings replaced and its comments removed.
 
         Parameters
         ----------
         domain : callable
             The word for a driver's name as the domain of attributes.
         value : callable
-            The word for a text that something is compared with.
+            The pseudonym of a string in a comparison.
         """
         parts = [text for _, text in self._tokens]
         if not self.opaque:

@@ -85,14 +85,14 @@ def well_known(key: str) -> bool:
 
 
 class Texts:
-    """Other texts for those of objects, by role.
+    """Replacements for the strings of objects, by role.
 
     Attributes
     ----------
     numeric : set of str
         Keys of labels and taints whose values are compared as numbers; numbers stay there.
     opaque : dict
-        Selectors of devices that look into texts, each once.
+        The distinct device selectors that inspect parts of strings.
     """
 
     def __init__(self, words: Words) -> None:
@@ -129,7 +129,7 @@ class Texts:
         }
 
     def rewritten(self, role: str, value: Any) -> Any:
-        """Return the new value of a field of that role: of a text, a list of texts, or a map."""
+        """Return the new value of a field of that role: a string, a list of strings, or a map."""
         if isinstance(value, list):
             return [self.rewritten(role, item) for item in value]
         if isinstance(value, dict):

@@ -32,7 +32,7 @@ CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
 """Category to how its words look, by number. A text of several that are not apart is of the first."""
 
 _APART: Final = frozenset(("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier"))
-"""Categories whose texts are compared with none of another category; each has words of its own."""
+"""Categories whose strings are never compared with another's; each has its own pseudonyms."""
 
 _OF_DEVICES: Final = frozenset(("driver", "attribute"))
 """Categories of the values that a device selector reads."""
@@ -50,12 +50,12 @@ _KEPT: Final = frozenset(
 
 
 class Words:
-    """Collects texts, and then gives the word for each.
+    """Collects strings, then returns a pseudonym for each.
 
     Attributes
     ----------
     ambiguous : set of str
-        Texts that are made of others in two ways, and stay.
+        Strings that can be composed of others in two ways, and so are kept.
     """
 
     def __init__(self) -> None:
@@ -69,17 +69,18 @@ class Words:
 
     @property
     def settled(self) -> bool:
-        """Whether all texts are collected."""
+        """Whether all strings are collected."""
         return self._words is not None
 
     def keep(self, texts: Iterable[str]) -> None:
-        """Let these texts stay as they are."""
+        """Keep these strings unchanged."""
         self._kept.update(texts)
 
     def make(self, text: str, head: str, between: str, tail: str) -> None:
-        """Let a text be made of the words for head and tail.
+        """Compose a string's pseudonym from those of its head and tail.
 
-        A text that is already made of others, in another namespace, stays as it is, and so do all of them.
+        A string that is already composed differently, in another namespace, is kept unchanged, as are all its
+        parts.
         """
         parts = (head, between, tail)
         known = self._made_of.setdefault(text, parts)
@@ -88,15 +89,15 @@ class Words:
             self.keep((text, head, tail, known[0], known[2]))
 
     def of(self, category: str) -> list[str]:
-        """Return the texts that were collected for a category that is not apart, and for none before it."""
+        """Return the strings collected for a shared category and for no earlier one."""
         return [text for text, own in self._category.items() if own == category]
 
     def of_devices(self) -> set[str]:
-        """Return the texts that were collected as drivers or values of attributes, and as anything else."""
+        """Return the strings collected both as drivers or attribute values and in another category."""
         return self._of_devices - self._kept
 
     def word(self, category: str, text: str) -> str:
-        """Return the word for a text; before all are collected, collect it."""
+        """Return the pseudonym of a string; during collection, record the string."""
         if self._words is not None:
             return text if text in self._kept else self._words[category if category in _APART else "", text]
         if category in _APART:

@@ -1,1 +1,1 @@
-"""Seeded generators of rounds, a family each: plain manifests, the same for the same seed and knobs."""
+"""Seeded generators of rounds, one per family: equal seeds and parameters give equal manifests."""

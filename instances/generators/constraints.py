@@ -90,8 +90,8 @@ class Spread:
 class PodAffinity:
     """Required inter-pod affinity.
 
-    With probability `anti` an app keeps away from itself, by host; otherwise it goes, by zone, where pods of
-    another app are: any other of the round, each as likely.
+    With probability `anti` an app is anti-affine to itself, by host. Otherwise it has zone affinity to
+    another app of the round, chosen uniformly.
     """
 
     def __init__(self, made: BareRound, anti: float) -> None:

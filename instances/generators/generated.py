@@ -158,9 +158,9 @@ def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int
 def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> list[Manifest]:
     """An unconsolidated cluster of two kinds of nodes, each between 30 and 70 % in use.
 
-    Pods of `apps` ReplicaSets of different requests, some of them spread over hosts, a third of the apps
-    under a budget of a tenth; a DaemonSet's pod on each node. Every node has its price an hour as a label.
-    `waiting` pods ask for three quarters of a smaller node.
+    Pods of `apps` ReplicaSets with different requests, some spread over hosts, a third of the apps under a 10
+    % budget, and a DaemonSet's pod on each node. Every node has its hourly price as a label. `waiting` pods
+    request three quarters of a smaller node.
     """
     rng = random.Random(f"half-used/{nodes}/{seed}/{apps}/{waiting}")
     sizes = [({"cpu": "16", "memory": "64Gi", "pods": "110"}, "0.768")]
@@ -213,8 +213,8 @@ def pool(
 ) -> list[Manifest]:
     """A pool of nodes in three zones that run Deployments, each node about as full as any other.
 
-    Half of the Deployments are spread over the zones (`DoNotSchedule`), every one is under a budget of a
-    tenth; all pods have a controller that makes them again. `in_use` is the share of the cpu they ask for.
+    Half of the Deployments are spread over the zones (`DoNotSchedule`), and each has a 10 % budget. All pods
+    have a controller that recreates them. `in_use` is the share of the cpu that they request.
     """
     rng = random.Random(f"pool/{nodes}/{seed}/{pods_per_node}/{apps}/{in_use}")
     size = {"cpu": "16", "memory": "64Gi", "pods": "110"}

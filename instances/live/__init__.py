@@ -1,1 +1,1 @@
-"""Snapshots of a live cluster: through `kubectl proxy`, with nothing but lists, page by page."""
+"""Snapshots of a live cluster, using only paginated list requests through `kubectl proxy`."""

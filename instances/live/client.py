@@ -1,7 +1,7 @@
 """GET requests to an API server, with a bounded number of retries for transient failures.
 
-A page that was cut off, a server that is busy (429 and 5xx, after as long as its `Retry-After` asks for) and
-one that does not answer are tried again; all else that is no answer is `Refused` at once.
+Truncated pages, busy responses (429 and 5xx, after their `Retry-After`) and missing responses are retried.
+Any other error raises `Refused` at once.
 """
 
 import time
@@ -23,7 +23,7 @@ FIRST_TRIES: Final = 3
 """Tries before the server's first response; fewer, because it may not exist."""
 
 LONGEST_WAIT: Final = 30.0
-"""Seconds; a server that asks for more is asked again after these."""
+"""The longest wait before a retry, in seconds, even if the server requests more."""
 
 _FIRST_WAIT: Final = 0.2
 _TRIED_AGAIN: Final = frozenset((429, 500, 502, 503, 504))
@@ -39,7 +39,7 @@ class Answer(NamedTuple):
 
 
 class Refused(Exception):
-    """An answer that is none.
+    """An error response.
 
     Attributes
     ----------

@@ -17,7 +17,7 @@ from .client import Client, Refused
 
 
 class Asked(NamedTuple):
-    """A kind that is asked for; the group is empty for core kinds."""
+    """A kind to list; the group is empty for core kinds."""
 
     kind: str
     group: str
@@ -35,13 +35,13 @@ def _asked() -> Iterator[Asked]:
 
 
 ASKED: Final = tuple(_asked())
-"""The kinds that are asked for: all that are read and that an API server can have, no Secret among them."""
+"""The kinds to list: all that are read and that an API server can serve. Secrets are not among them."""
 
 _NEEDED: Final = "the role system:discovery, which every user has by default, allows API discovery"
 
 
 class Served(NamedTuple):
-    """A kind as a cluster serves it, in the version that is asked for."""
+    """A kind as a cluster serves it, in the requested version."""
 
     asked: Asked
     api_version: str
@@ -55,7 +55,7 @@ class Served(NamedTuple):
 
 
 def discover(client: Client) -> list[Served]:
-    """Return the kinds that a cluster serves and lets one list, in the order of `ASKED`.
+    """Return the listable kinds that a cluster serves, in the order of `ASKED`.
 
     The version is the one that the models are written for, if it is served. Otherwise it is the server's
     preferred version among those that have the kind.

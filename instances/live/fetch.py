@@ -39,7 +39,7 @@ class Fetch:
     unserved : list of str
         The kinds that the cluster does not serve.
     forbidden : list of str
-        The resources that the cluster serves and does not let be listed.
+        The resources that the cluster serves but forbids listing.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class Fetch:
         Raises
         ------
         KubestowError
-            If the cluster does not answer, or does not let nodes or pods be listed.
+            If the cluster does not respond, or forbids listing nodes or pods.
         """
         self._watch("discovering API resources")
         served = discover(self._client)

@@ -1,7 +1,7 @@
 """`kubectl proxy` on a socket that only this user reaches: the cluster with the credentials of kubectl.
 
-Certificates, tokens, OIDC and credential plugins are kubectl's own business, so that a cluster that kubectl
-reaches is one that kubestow reaches. The proxy refuses everything but GET.
+kubectl handles certificates, tokens, OIDC and credential plugins, so kubestow can reach any cluster that
+kubectl can. The proxy rejects everything but GET.
 """
 
 import re

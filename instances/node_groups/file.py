@@ -1,6 +1,6 @@
 """Node groups from a file: our own format, the autoscaler's groups of a scenario, or Karpenter's catalogue.
 
-Which of them it is, the document itself says: a list is a catalogue, a map with `autoscaler` a scenario.
+The format is detected from the document: a list is a catalogue, a map with `autoscaler` a scenario.
 """
 
 from __future__ import annotations

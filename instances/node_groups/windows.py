@@ -68,7 +68,7 @@ def linux_by_default(
 
 
 def _selected(pod: Pod) -> set[tuple[str, str]]:
-    """Return the node labels that a pod's selector or required affinity asks for."""
+    """Return the node labels that a pod's selector or required affinity requires."""
     affinity = pod.spec.affinity.node_affinity if pod.spec.affinity else None
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
     found = set(pod.spec.node_selector.items())

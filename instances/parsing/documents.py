@@ -60,7 +60,7 @@ def the_document(file: str, content: bytes, what: str) -> Any:
     Raises
     ------
     InputError
-        If it is none or several, too.
+        Also if there is no document, or several.
     """
     documents = [item for item in read_documents(file, content) if item is not None]
     if not documents:

@@ -11,8 +11,8 @@ _TOKEN: Final = re.compile(r'("(?:[^"\\]|\\.)*")\s*(:?)|[{}]')
 def may_have_lost_a_key(content: bytes, value: Any) -> bool:
     """Whether a value may have fewer keys than the text that it was parsed from.
 
-    A key has a colon, and so may a text. Written again, a lost key takes its colon with it, and nothing adds
-    one but a colon that is an escape in the text. Counting is far cheaper than parsing here.
+    Every key has a colon, and strings may contain some. On re-serialisation a lost key loses its colon, and
+    only an escaped colon in the input can add one. Counting is far cheaper than parsing here.
     """
     if b"\\u003a" in content or b"\\u003A" in content:
         return True

@@ -136,8 +136,8 @@ class Objects:
         Raises
         ------
         InputError
-            If it is no Kubernetes object, or one that the API server would refuse, or differs from the one of
-            its kind and name that is there already.
+            If it is not a Kubernetes object, the API server would reject it, or it conflicts with an earlier
+            object of the same kind and name.
         """
         document = as_list(file, document)
         where = place

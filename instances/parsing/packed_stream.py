@@ -14,7 +14,7 @@ class Readable(Protocol):
     """A source of bytes."""
 
     def read(self, size: int, /) -> bytes:
-        """Return the next bytes, at most so many; none at the end."""
+        """Return at most this many further bytes; none at the end."""
 
 
 class PackedStream:
@@ -31,7 +31,7 @@ class PackedStream:
     KubestowError
         Without the extra `traces`.
     InputError
-        By all methods, where the file ends or is not of this shape.
+        From all methods, if the file ends or has another structure.
     """
 
     def __init__(self, name: str, file: Readable) -> None:
@@ -53,11 +53,11 @@ class PackedStream:
         return self._read(self._unpacker.unpack)
 
     def map_length(self) -> int:
-        """Read the head of a map; so many pairs of values follow."""
+        """Read the header of a map; return its number of pairs."""
         return cast("int", self._read(self._unpacker.read_map_header))
 
     def list_length(self) -> int:
-        """Read the head of a list; so many values follow."""
+        """Read the header of a list; return its number of values."""
         return cast("int", self._read(self._unpacker.read_array_header))
 
     def end(self) -> None:

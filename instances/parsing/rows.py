@@ -43,7 +43,7 @@ def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Ite
     Parameters
     ----------
     columns : sequence of str
-        Columns that must be there, in any order, among others.
+        The required columns, in any order; other columns are allowed.
     name : str
         The column whose cells name the rows: filled, each once. Empty if there is none.
 

@@ -19,8 +19,8 @@ from typing import Any, Final
 
 from ...models.kubernetes.quantity import SpelledFloat
 
-# The letters y and n alone, which that library takes for truth values, are text here: most other libraries
-# write such a text without quotation marks, and kubectl never does.
+# That library reads a lone y or n as a Boolean, but they are strings here: most other libraries write such
+# strings unquoted, and kubectl never does.
 _WORDS: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON"), True),
     **dict.fromkeys(("no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF"), False),
@@ -67,7 +67,7 @@ def tagged(tag: str, text: str) -> Any:
     Raises
     ------
     ValueError
-        If the text is nothing of that kind.
+        If the text is not a value of that kind.
     """
     kind = tag.removeprefix(_TAG) if tag.startswith(_TAG) else ""
     if kind == "binary":
@@ -144,7 +144,7 @@ def _whole(text: str) -> int | None:
 
 
 def _shortest(value: float) -> str:
-    """Write a float as Go's `FormatFloat(value, 'g', -1, 32)` does."""
+    """Format a float as Go's `FormatFloat(value, 'g', -1, 32)` does."""
     if value != value or abs(value) > _LARGEST_SINGLE:
         return ".nan" if value != value else ".inf" if value > 0 else "-.inf"
     single = _single(value)

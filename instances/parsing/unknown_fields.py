@@ -123,7 +123,7 @@ class Shape:
     known : frozenset of str
         The names of all fields.
     parts : dict
-        By name, the fields that hold parts in turn.
+        The fields that hold nested parts, by name.
     checked : dict
         By the names of a raw part's fields, all known, those among them that hold parts: equal pods are many.
     """

@@ -179,7 +179,7 @@ def _is_merge(event: Any) -> bool:
 
 
 def _is_moderate(repeated: int, whole: int) -> bool:
-    """Whether so much of a document may come from aliases: most of a short one, little of a long."""
+    """Whether the share of a document that comes from aliases is allowed; less for long documents."""
     if repeated <= 100 or whole <= 1000:
         return True
     of_range = min(1.0, max(0.0, (whole - _FEW) / (_MANY - _FEW)))

@@ -31,7 +31,7 @@ class ClusterSource:
     paths : tuple of str
         Files and folders.
     objects : tuple of mapping
-        Raw objects beside those of the files.
+        Raw objects in addition to those of the files.
     whole : bool
         Whether the one path is an instance, which has to have objects of its own.
     """
@@ -50,7 +50,7 @@ class ClusterSource:
         expand: bool = False,
         feature_gates: FeatureGates | None = None,
     ) -> Snapshot:
-        """Read the cluster; `more` are raw objects that come to it, otherwise as `parse_snapshot`."""
+        """Read the cluster with the additional raw objects `more`; otherwise as `parse_snapshot`."""
         raw = [*self.objects, *more]
         return parse_snapshot(
             read_files(self.paths) if contents is None else contents,
@@ -93,7 +93,7 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
 
 
 def _equal_nodes(section: Section) -> list[dict[str, Any]]:
-    """Write equal nodes out, spread over zones in turn."""
+    """Expand a set of equal nodes, distributed round-robin over zones."""
     number, prefix = section.whole("count", 1), section.text("name", "node")
     if number > MOST_PODS:
         raise section.fault("count", f"must be at most {MOST_PODS}, not {number}")

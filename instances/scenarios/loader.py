@@ -51,14 +51,14 @@ def load_scenario(
     locate : callable
         Maps an instance's name to its input.
     feature_gates : FeatureGates, optional
-        Gates that are off beside those that the scenario switches off.
+        Gates to disable in addition to those that the scenario disables.
     cluster : callable, optional
         Replaces the scenario's own cluster, which is then not read, and its start time.
 
     Raises
     ------
     InputError
-        For anything that is no scenario.
+        If the input is not a valid scenario.
     """
     file, document = load_document(path, "a scenario", "one scenario")
     return _Loader(file, Path(file).parent, locate, feature_gates or FeatureGates(), cluster).scenario(

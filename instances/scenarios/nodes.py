@@ -1,4 +1,4 @@
-"""Nodes and zones that events of a scenario name: one that can never exist is a slip of the pen."""
+"""Check the nodes and zones that a scenario's events name: one that can never exist is a typo."""
 
 import re
 from collections.abc import Sequence
@@ -15,7 +15,7 @@ def refuse_unknown_nodes(
     snapshot: Snapshot,
     autoscaler: Autoscaler | None,
 ) -> None:
-    """Refuse events about nodes, and zones of them, that neither the cluster has nor anything adds.
+    """Reject events about nodes or zones that are neither in the cluster nor added later.
 
     Parameters
     ----------

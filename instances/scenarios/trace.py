@@ -78,7 +78,7 @@ def _objects(items: Iterable[Item], file: str) -> Iterator[KubeObject]:
 
 
 def _run_times(reader: TraceReader) -> Iterator[tuple[str, int]]:
-    """Yield how long each pod ran whose last life is over, in nanoseconds."""
+    """Yield the duration of each pod whose last lifetime has ended, in nanoseconds."""
     for key, lives in reader.lives.items():
         for life in lives:
             match life:
@@ -87,7 +87,7 @@ def _run_times(reader: TraceReader) -> Iterator[tuple[str, int]]:
 
 
 def _lived(event: TimedEvent, times: Mapping[str, int]) -> TimedEvent:
-    """Return an event whose pods know how long they run."""
+    """Return an event whose pods are annotated with their durations."""
     if not isinstance(event.action, Put):
         return event
     return replace(event, action=Put(tuple(_running(item, times) for item in event.action.objects)))

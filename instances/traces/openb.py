@@ -131,7 +131,7 @@ class _Node:
     @classmethod
     def read(cls, row: Row) -> "_Node":
         gpus = row.count("gpu")
-        # a ResourceSlice holds so many devices, and a node's GPUs are one slice
+        # the most devices in a ResourceSlice; a node's GPUs are one slice
         if gpus > _MOST_GPUS:
             row.refuse("gpu", f"must be at most {_MOST_GPUS}, not {gpus}")
         return cls(row.text("sn"), row.count("cpu_milli"), row.count("memory_mib"), gpus, row.text("model"))

@@ -55,7 +55,7 @@ class OpenbOptions:
 
     @classmethod
     def of(cls, pairs: Iterable[tuple[str, str]]) -> OpenbOptions:
-        """Make options of names and values as texts; otherwise as `parse`."""
+        """Build options from names and string values; otherwise as `parse`."""
         chosen: dict[str, Any] = {}
         for name, value in pairs:
             if name in ("nodes", "pods", "shuffle"):

@@ -114,7 +114,7 @@ def _merged(raw: Any, merge: Any) -> Any:
 
 
 def _replaced(changed: Changed, old: Any, raw: Mapping[str, Any]) -> Changed:
-    """Put the object that a raw one says in another's place."""
+    """Replace an object with the one parsed from a raw manifest."""
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
         raise KubestowError(f"{title(old)}: {unknown.path}: unknown field{hint}")

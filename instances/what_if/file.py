@@ -25,7 +25,7 @@ def load_changes(path: str | Path) -> ChangeSet:
     Raises
     ------
     InputError
-        For anything that is none.
+        If the file is invalid.
     """
     file, document = load_document(path, "changes", "one file of changes")
     return read_changes(file, document)

@@ -1,4 +1,4 @@
-"""Nodes that come, go and are cordoned.
+"""Adding, removing and cordoning nodes.
 
 A new node comes from the node factory, with the devices and volume limits of its template.
 

@@ -108,7 +108,7 @@ def _split(text: str) -> tuple[str, str, str]:
 
 
 def _value(text: str) -> Any:
-    """Read a value as a file has it: `20` is a number, `'20'` a text, `null` takes the field away."""
+    """Parse a value as in a file: `20` is a number, `'20'` a string, and `null` deletes the field."""
     if not text.strip():
         return text
     try:

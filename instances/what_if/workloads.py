@@ -1,7 +1,7 @@
-"""Workloads with another number of copies: those that are missing are made, those that are too many go.
+"""Scaling workloads: missing replicas are created and surplus ones deleted.
 
-Which copies a Deployment gives up is decided among all its ReplicaSets at once. Copies leave at once, without
-the time that they take to terminate.
+A Deployment's surplus replicas are chosen across all its ReplicaSets. They leave at once, without a
+termination period.
 
 Source: kubernetes pkg/controller/{replicaset,statefulset,job}.
 """

@@ -96,7 +96,7 @@ class Family:
     knobs : tuple of Knob
         Its parameters, other than the seed.
     make : callable
-        From the seed and a value for every knob, by keyword, to Kubernetes objects as JSON values.
+        Maps the seed and a keyword argument for each parameter to Kubernetes objects as JSON values.
     """
 
     name: str
@@ -105,7 +105,7 @@ class Family:
     make: Callable[..., list[dict[str, Any]]]
 
     def knob(self, name: str) -> Knob:
-        """Return the knob of a name.
+        """Return the parameter with this name.
 
         Raises
         ------

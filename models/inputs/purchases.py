@@ -115,7 +115,7 @@ class Catalogue:
         )
 
 
-# The highest prices of a node and of a purchase for which sums remain exact integers.
+#: The highest prices of a node and of a purchase for which sums remain exact integers.
 MOST_OF_A_NODE: Final = 10**6
 MOST_OF_ALL: Final = 10**11
 

@@ -200,7 +200,7 @@ class Pace:
     dark : int
         How long pods tolerate an unreachable node, unless they specify it.
     driver : int
-        How long a driver takes to prepare a new claim (the proposal's DRA example); 0 asks no driver.
+        How long a driver takes to prepare a new claim (the proposal's DRA example); 0 means no driver.
     optimal : int
         Between two optimal rounds.
     budget : float

@@ -43,7 +43,7 @@ Seeds = Annotated[
 
 
 def _with_reason(parse: Callable[[Any], Any], prefix: str) -> Callable[[Any], Any]:
-    """Make a validator of a reader whose error is a `KubestowError` that begins with its own option."""
+    """Build a validator from a parser that raises a `KubestowError` prefixed with its own option."""
 
     def read(value: Any) -> Any:
         try:

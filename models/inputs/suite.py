@@ -154,12 +154,12 @@ class KnownInstance:
 
 
 def is_beyond(sense: Sense, value: int, bound: int) -> bool:
-    """Whether a bound says that there is no such value."""
+    """Whether a bound rules out a value."""
     return value > bound if sense == "max" else value < bound
 
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
-    """Return whose rules a round is solved by, as `KnownInstance.rules` has it."""
+    """Return the release whose rules apply to a round, in the form of `KnownInstance.rules`."""
     words = [f"kube-scheduler {instance.kube_version.value}"]
     words += [f"{gate}=false" for gate in instance.gates_off]
     words += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]

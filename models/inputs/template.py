@@ -70,11 +70,11 @@ class Template:
         return 2 * self.pod.priority - 1
 
     def beside(self, snapshot: Snapshot, copies: int) -> Round:
-        """Return a round with copies beside all that a snapshot holds.
+        """Return a round with copies added to a snapshot.
 
-        In the queue they come after pods of their own priority and before those of a lower one. All
-        priorities are doubled, guards with them, and the copies' is one less than that: so they are a level
-        of their own, with the same pods above, below and in their way as before.
+        In the queue they follow pods of their own priority and precede those of a lower one. All priorities
+        and guards are doubled, and the copies get one less, so they form their own level with the same order
+        relative to all other pods.
         """
         doubled = replace(
             snapshot,

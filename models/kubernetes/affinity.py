@@ -31,7 +31,7 @@ class NodeAffinity(KubeModel):
 class PodAffinityTerm(KubeModel):
     """A set of pods and the kind of domain in which to meet or avoid them.
 
-    Namespaces: the listed ones and those that `namespace_selector` selects; the pod's own where neither is
+    Namespaces: the listed ones and those that `namespace_selector` selects; the pod's own if neither is
     given.
     """
 

@@ -50,7 +50,7 @@ def parse_timestamp(value: object) -> datetime:
     Raises
     ------
     ValueError
-        If the value is no such time.
+        If the value is not such a time.
     """
     if isinstance(value, datetime):
         return value.replace(tzinfo=UTC) if value.tzinfo is None else value.astimezone(UTC)
@@ -76,7 +76,7 @@ def parse_duration(value: object) -> float:
     Raises
     ------
     ValueError
-        If the value is no such duration.
+        If the value is not such a duration.
     """
     if isinstance(value, (int, float)) and not isinstance(value, bool):
         return float(value)
@@ -97,7 +97,7 @@ def _null_is_empty(value: Any) -> Any:
 
 
 StringMap = Annotated[dict[str, str], BeforeValidator(_null_is_empty)]
-"""A map of texts; a null value is the empty text, as the API server reads it."""
+"""A map of strings; a null value is the empty string, as in the API server."""
 
 
 def _null_items_are_empty(value: Any) -> Any:
@@ -107,7 +107,7 @@ def _null_items_are_empty(value: Any) -> Any:
 
 
 Texts = Annotated[tuple[str, ...], BeforeValidator(_null_items_are_empty)]
-"""A list of texts; a null item is the empty text, as the API server reads it."""
+"""A list of strings; a null item is the empty string, as in the API server."""
 
 
 class Kept(dict[object, dict[bytes, Any]]):
@@ -115,7 +115,7 @@ class Kept(dict[object, dict[bytes, Any]]):
 
 
 def kept_once(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
-    """Return the mark of a field whose equal values are read once and shared, in a reading that keeps them.
+    """Return a validator that parses equal values of a field once and shares them, given a cache.
 
     Parameters
     ----------
@@ -183,7 +183,8 @@ class KubeModel(BaseModel):
             for name in copy.__dict__.keys() - type(self).model_fields.keys():
                 del copy.__dict__[name]
             return copy
-        # By hand: simulations make nothing more often, and there is nothing private or extra to copy.
+        # Copied by hand: this is the hottest path of simulations, and there is nothing private or extra to
+        # copy.
         cls = self.__class__
         fields = cls.__pydantic_fields__
         values = self.__dict__

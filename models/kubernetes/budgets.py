@@ -21,7 +21,7 @@ from .pod import Pod
 from .policy import PodDisruptionBudget
 
 DELETION_TIMEOUT = timedelta(minutes=2)
-"""How long a pod in `disruptedPods` is taken for one that is about to go."""
+"""How long a pod in `disruptedPods` is assumed to be about to terminate."""
 
 
 class Scales:

@@ -149,7 +149,7 @@ class PluginConfig(KubeModel):
     @field_validator("args", mode="before")
     @classmethod
     def _read_args(cls, args: Any, info: ValidationInfo) -> Any:
-        """Read the arguments as those of the plugin named beside them."""
+        """Parse the arguments for the plugin that the entry names."""
         kind = ARGUMENTS.get(info.data.get("name", ""), PluginArgs)
         if isinstance(args, PluginArgs):
             return kind() if type(args) is PluginArgs else args

@@ -31,7 +31,7 @@ class ServiceSpec(KubeModel):
 
 
 class Service(KubeObject):
-    """A service; default spreading looks at its selector."""
+    """A service; default spread constraints use its selector."""
 
     api_version: str = "v1"
     kind: str = "Service"

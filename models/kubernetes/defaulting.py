@@ -1,6 +1,6 @@
 """The defaults that the API server fills in when a pod is created from its manifest.
 
-A pod that comes from a real cluster has all of it already, and nothing changes.
+A pod from a real cluster already has them, and is unchanged.
 
 Sources: kubernetes pkg/apis/core/v1/defaults.go (SetDefaults_Pod), pkg/registry/core/pod/strategy.go
 (applyMatchLabelKeysAndMismatchLabelKeys).

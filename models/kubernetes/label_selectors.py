@@ -77,7 +77,7 @@ class CompiledSelector:
 
     @property
     def is_empty(self) -> bool:
-        """Whether the selector matches every set of labels because it asks for nothing."""
+        """Whether the selector is empty, and so matches every set of labels."""
         return not self.requirements
 
     def matches(self, labels: Mapping[str, str]) -> bool:
@@ -170,7 +170,7 @@ def _label_condition_parses(item: NodeSelectorRequirement) -> bool:
     if item.operator in ("Exists", "DoesNotExist"):
         return not item.values
     if not all(_LABEL_VALUE.fullmatch(value) for value in item.values):
-        return False  # a negative number, too, is no label value
+        return False  # nor is a negative number a label value
     if item.operator in ("Gt", "Lt"):
         return len(item.values) == 1 and int64(item.values[0]) is not None
     return bool(item.values)

@@ -36,7 +36,7 @@ class OwnerReference(KubeModel):
 
 
 class ObjectMeta(KubeModel):
-    """The fields of `metadata` that scheduling looks at."""
+    """The fields of `metadata` that affect scheduling."""
 
     name: str = ""
     namespace: str = ""

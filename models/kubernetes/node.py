@@ -45,7 +45,7 @@ class NodeSystemInfo(KubeModel):
 
 
 class NodeStatus(KubeModel):
-    """What a node reports. `allocatable` is `capacity` if it is absent, as the API server sets it."""
+    """A node's status. `allocatable` defaults to `capacity`, as in the API server."""
 
     capacity: dict[str, AmountField] = Field(default_factory=dict)
     allocatable: dict[str, AmountField] = Field(default_factory=dict)

@@ -79,7 +79,7 @@ class Container(KubeModel):
 
     @property
     def is_sidecar(self) -> bool:
-        """Whether this, as an init container, keeps running beside the main containers."""
+        """Whether this, as an init container, keeps running alongside the main containers."""
         return self.restart_policy == "Always"
 
 

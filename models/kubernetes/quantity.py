@@ -102,7 +102,7 @@ def parse_quantity(value: object) -> Fraction:
     Raises
     ------
     ValueError
-        If the value is no quantity.
+        If the value is not a quantity.
     """
     if isinstance(value, str):
         return _parse_text(value.strip(_SPACES))

@@ -28,7 +28,7 @@ DeviceQuantity = Annotated[QuantityField, AfterValidator(lambda quantity: max(qu
 
 
 JsonText = Annotated[str, BeforeValidator(lambda value: json.dumps(value, sort_keys=True, default=float))]
-"""A part of an object that is handed on as it is, as JSON."""
+"""A part of an object that is passed on unchanged, as JSON."""
 
 
 class ResourcePool(KubeModel):

@@ -26,7 +26,7 @@ class _Identifier(NamedTuple):
 
 @total_ordering
 class Version:
-    """A version; build metadata count for nothing.
+    """A version; build metadata is ignored.
 
     Attributes
     ----------
@@ -76,7 +76,7 @@ def parse_version(text: str, *, normalize: bool = False) -> Version:
     Raises
     ------
     ValueError
-        If the text is no version.
+        If the text is not a version.
     """
     if normalize:
         loose = _LOOSE.fullmatch(text)

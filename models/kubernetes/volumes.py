@@ -1,4 +1,4 @@
-"""Volumes of a pod, as far as the volume plugins look at them."""
+"""The fields of a pod's volumes that the volume plugins read."""
 
 from typing import Any, ClassVar
 
@@ -173,7 +173,7 @@ VOLUME_SOURCES = frozenset(
 
 
 class Volume(InTreeSources):
-    """A named volume; every source that no plugin looks at leaves all fields None.
+    """A named volume; all fields are None for a source that no plugin reads.
 
     If there are several sources, `sources` names them all, including those that no plugin reads.
     """

@@ -100,7 +100,7 @@ def _owner(item: KubeObject, owners: _Owners) -> bool | None:
 
 
 def _claims(snapshot: Snapshot, leaving: dict[str, Pod], owners: _Owners) -> tuple[ResourceClaim, ...]:
-    """Release the claims of devices; those that the scheduler made for a pod go with it."""
+    """Release the ResourceClaims; those that the scheduler created for a pod are deleted with it."""
     users = {(pod.namespace, pod.metadata.uid or pod.name) for pod in leaving.values()}
     special = {
         f"{pod.namespace}/{status.resource_claim_name}"

@@ -30,7 +30,7 @@ def counted_anew(before: Snapshot, after: Snapshot) -> Snapshot:
 
 
 def _counts_alike(before: Snapshot, after: Snapshot) -> bool:
-    """Whether nothing differs that a budget counts: no pod of it, no workload, no budget's own rule."""
+    """Whether a budget's inputs are unchanged: its pods, their workloads and its own spec."""
     return (
         all(getattr(before, name) is getattr(after, name) for name in _WORKLOADS)
         and len(before.pods) == len(after.pods)

@@ -60,7 +60,7 @@ class FrontPoint(PlanModel):
 
     @property
     def proven(self) -> bool:
-        """Whether no plan with so many moves gains more."""
+        """Whether no plan with this many moves gains more."""
         return all(tier.proven for tier in self.tiers)
 
 

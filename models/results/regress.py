@@ -10,9 +10,9 @@ from ..plan_model import DocumentModel, PlanModel
 Verdict = Literal["contradiction", "worse", "incomplete", "better", "tighter", "equal"]
 """How a scheduler's objective vector compares with the best known one.
 
-A contradiction is a value beyond a bound, one of them stored and the other one new, or a value of greedy's
-beyond a bound on any plan. Of an incomplete one not the same tiers are known as there are now, and it is no
-worse in those that come before. `tighter` is equal with a better bound.
+A contradiction is a value beyond a bound, one stored and the other new, or a greedy value beyond a bound on
+any plan. An incomplete result has different tiers from the stored one, and is no worse in the earlier tiers.
+`tighter` means equal, with a better bound.
 """
 
 State = Literal["compared", "new", "changed", "missing", "failed", "dropped"]

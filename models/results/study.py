@@ -52,7 +52,7 @@ class StudiedInstance(SparseModel):
 
     @classmethod
     def failed(cls, instance: str, error: str) -> StudiedInstance:
-        """Return the row of an instance of which nothing but its failure is known."""
+        """Return the row of an instance for which only its failure is known."""
         return cls(
             instance=instance,
             nodes=0,

@@ -8,7 +8,7 @@ from ..plan import Limits
 from ..plan_model import DocumentModel, PlanModel
 
 SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
-"""A best plan places it as it is; there is something that helps; nothing in the menu does; time was out."""
+"""Already placed by a best plan; a suggestion exists; no step in the menu helps; or time ran out."""
 
 
 class SuggestedStep(PlanModel):

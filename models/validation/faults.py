@@ -37,26 +37,26 @@ def one_of(values: Iterable[str]) -> str:
 
 
 def required_text(value: str | None, path: str) -> Faults:
-    """Find a text that is missing or empty."""
+    """Find a string that is missing or empty."""
     if not value:
         yield Fault(path, "required")
 
 
 def known(value: str | None, allowed: Iterable[str], path: str) -> Faults:
-    """Find a value outside a closed set; None is no value."""
+    """Find a value outside an enumeration; None is unset."""
     allowed = tuple(allowed)
     if value is not None and value not in allowed:
         yield Fault(path, f"must be {one_of(allowed)}, not {value!r}")
 
 
 def at_least(value: int | None, least: int, path: str) -> Faults:
-    """Find a number below its least value; None is no value."""
+    """Find a number below its minimum; None is unset."""
     if value is not None and value < least:
         yield Fault(path, f"must be at least {least}, not {value}")
 
 
 def within(value: int | None, least: int, most: int, path: str) -> Faults:
-    """Find a number outside its range; None is no value."""
+    """Find a number outside its range; None is unset."""
     if value is not None and not least <= value <= most:
         yield Fault(path, f"must be between {least} and {most}, not {value}")
 

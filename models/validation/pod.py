@@ -16,7 +16,7 @@ from .resources import amount_faults, container_resource_faults, pod_resource_fa
 from .storage import claim_spec_faults
 
 HIGHEST_GUARD = 2_000_000_000
-"""KEP-4664: a guard may not keep system-cluster-critical pods from anything."""
+"""KEP-4664: a guard may not block system-cluster-critical pods."""
 
 
 def pod_faults(pod: Pod) -> Faults:

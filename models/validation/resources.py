@@ -24,7 +24,7 @@ def amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
 
 
 def name_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
-    """Find names that are no resources of a container."""
+    """Find names that are not container resources."""
     for name in amounts:
         if name in ("cpu", "memory", "ephemeral-storage") or name.startswith("hugepages-"):
             continue

@@ -43,7 +43,7 @@ class Claims:
                 yield awaited(number, words, self._place(key), "deallocated", self._claims[key].uid)
 
     def deallocated(self, number: int, key: str) -> Iterator[Request]:
-        """Take the devices of an idle claim back, if it is reserved for those that the round saw."""
+        """Deallocate an idle claim, if its reservations are still those that the round saw."""
         place, consumers = self._place(key), self._consumers[key]
         removed = ["allocation", *(["reservedFor"] if consumers else [])]
         body: list[dict[str, Any]] = [

@@ -1,4 +1,4 @@
-"""Requests of forms that come up again and again: patches of an object or of its status, and waits."""
+"""Common forms of requests: patches of an object or its status, and waits."""
 
 from __future__ import annotations
 

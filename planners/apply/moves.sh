@@ -42,7 +42,7 @@ check_pod() {
   if [ "$5" = moving ] && [ "$ready" != True ]; then : >"$work/unready.$1"; fi
 }
 
-# request_eviction QUERY: false if it is worth retrying
+# request_eviction QUERY: false if a retry may succeed
 request_eviction() {
   body='{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'$name'"},'
   body=$body'"deleteOptions":{"preconditions":{"uid":"'$uid'"}}}'

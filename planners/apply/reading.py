@@ -142,7 +142,7 @@ def refuse_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
 
 
 def refuse_text(file: str, subject: str, *texts: str) -> None:
-    """Raise InputError for a text that would break the script's records."""
+    """Raise InputError for a string that would break the script's records."""
     for text in texts:
         if not re.fullmatch(r"[\w./:=-]*", text, re.ASCII):
             raise InputError(file, subject, "", f"{text!r} is not a valid uid, owner, label or taint")

@@ -1,4 +1,4 @@
-"""One thing that an API server is asked, or that is waited for."""
+"""One API request, or one wait."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -11,7 +11,7 @@ from .places import Place
 Verb = Literal["get", "create", "delete", "patch"]
 
 Until = Literal["gone", "deallocated", "bound"]
-"""No object with the uid is there; a resource claim has no devices; a claim to a volume has its volume."""
+"""No object has the uid; a ResourceClaim is unallocated; a PersistentVolumeClaim is bound."""
 
 TOO_MANY_REQUESTS = 429
 

@@ -115,7 +115,7 @@ class _Applied:
     def _evicted(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         """Call the eviction API; if it refuses as the plan predicts, delete the pod as preemption does.
 
-        The eviction API answers 500 for a pod of several budgets, so it is not asked for those.
+        The eviction API returns 500 for a pod under several budgets, so it is not called for those.
         """
         place = Place.of(_PODS, pod.pod)
         options = {"preconditions": {"uid": pod.uid}}

@@ -71,7 +71,7 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
 
 
 def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
-    """Name the fields that the check does not look at, each once."""
+    """Name the fields that the check ignores, each once."""
     told = {name for name in _UNREAD if name in document}
     told |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
     if told:
@@ -165,7 +165,7 @@ def _place(asked: Snapshot, subject: Subject, document: Mapping[str, Any]) -> It
 
 
 def _replayed(claim: str, asked: Snapshot, evidence: Mapping[str, Any], *, open_: bool = False) -> Finding:
-    """Replay steps; they have to place one of the pods that the round is asked about.
+    """Replay steps, which must place one of the pods in question.
 
     An answer that was left open (`open_`) need not have any.
     """

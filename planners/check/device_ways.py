@@ -27,7 +27,7 @@ MOST_WAYS = 2_000
 
 
 class TooManyWays(Exception):
-    """More ways than are looked at."""
+    """There are too many allocations to check."""
 
 
 class DeviceWays:
@@ -39,7 +39,7 @@ class DeviceWays:
         self._checker = Checker(cluster.snapshot)
 
     def covers(self, state: State, victims: Collection[int]) -> bool:
-        """Whether all claims of the round are of the kind that is looked at.
+        """Whether all claims of the round are of a supported kind.
 
         Parameters
         ----------

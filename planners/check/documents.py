@@ -1,4 +1,4 @@
-"""Which check a document of an earlier command asks for."""
+"""Select the check for a document written by an earlier command."""
 
 from __future__ import annotations
 

@@ -38,8 +38,8 @@ MOST_TRIALS = 10_000
 def places_any(cluster: Cluster) -> bool | None:
     """Whether an admissible plan places a pod of `Snapshot.asked`; None if the round is too large.
 
-    Which devices a claim gets is a step's choice; claims that `device_ways` does not look at, and resources
-    that devices serve, are not searched.
+    Each step chooses its claims' devices. Claims that `device_ways` does not cover, and resources that
+    devices serve, are not searched.
     """
     if cluster.n_nodes > MOST_NODES or any(requested(cluster, i) for i in cluster.pending):
         return None
@@ -53,7 +53,7 @@ def places_any(cluster: Cluster) -> bool | None:
 
 
 class _TooMany(Exception):
-    """More situations, or trials, than are looked at."""
+    """There are too many states or trials to search."""
 
 
 @dataclass(eq=False)

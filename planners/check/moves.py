@@ -130,7 +130,7 @@ def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
 
 
 def _letting(reasons: Collection[str]) -> MoveOptions:
-    """Return the options that let all pods move but those that stay for one of some reasons."""
+    """Return options under which all pods may move, except those that stay for the given reasons."""
     return MoveOptions(
         ignore_annotations=not {"safe-to-evict", "do-not-disrupt"} & {*reasons},
         delete_emptydir_data="empty-dir" not in reasons,
@@ -139,7 +139,7 @@ def _letting(reasons: Collection[str]) -> MoveOptions:
 
 
 def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
-    """Replay the steps of the best moves, and of those of the rule beside them."""
+    """Replay the steps of the best moves, and those of the baseline."""
     findings = [*_rebalancing(snapshot, told, told.optimal, "the optimum")]
     findings += _rebalancing(snapshot, told, told.heuristic, told.rule)
     beside = "tiers (except moves), freed, front, movable, stats"

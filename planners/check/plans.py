@@ -30,7 +30,7 @@ _STATS: Final = Finding("stats: how the plan was found, how long it took", None,
 
 
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
-    """Replay a plan of `solve -o json` and look at its bounds."""
+    """Replay a plan of `solve -o json` and check its bounds."""
     cluster = build_cluster(snapshot)
     last = plan.tiers[-1].name if plan.tiers else "none"
     prefer = last if last in PREFERENCES else "none"
@@ -44,7 +44,7 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
 
 
 def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
-    """Judge a plan that says of itself that it is not admissible; others are judged by their replay.
+    """Check a plan that reports itself as inadmissible; other plans are checked by their replay.
 
     Among optimal plans, this is allowed only for greedy's own outcome, if it beats every admissible plan
     found: a plan is never worse than greedy's.

@@ -1,4 +1,4 @@
-"""A counting proof beside the objects that it is about, as the recount reads them."""
+"""A counting proof together with its objects, as the recount reads them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Proved:
-    """A counting proof beside the objects.
+    """A counting proof together with its objects.
 
     Attributes
     ----------
@@ -71,7 +71,7 @@ class Proved:
         return None if home is None else home.metadata.labels.get(key)
 
     def term_accepts(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
-        """Whether a term of a running pod, `owner`, selects a pod that comes."""
+        """Whether a term of a running pod, `owner`, selects an incoming pod."""
         spaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
         itself = {"kubernetes.io/metadata.name": other.namespace}
         return _selects(owner, term, other, {**itself, **spaces.get(other.namespace, {})}, empty=False)

@@ -1,7 +1,7 @@
 """Recompute a counting proof from the objects of the input alone.
 
-This is a second writing of the few rules that the sums rest on: nothing of the index, the filters or the code
-that made the proof is used, only the objects as they were read and the amounts of pods.
+This reimplements the few rules that the sums depend on. It uses only the parsed objects and the pods'
+requests, not the index, the filters or the code that produced the proof.
 """
 
 from __future__ import annotations

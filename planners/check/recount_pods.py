@@ -24,7 +24,7 @@ def _term(proved: Proved, kind: str, reason: Mapping[str, Any]) -> PodAffinityTe
 
 
 def of_company(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    """Look for a pod that a term of the affinity wants: one in the node's domain, or one that may come."""
+    """Find a pod that matches an affinity term: one in the node's domain, or one that may be placed."""
     term = _term(proved, "pod_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
     if domain is None:
@@ -94,7 +94,7 @@ def _counts(proved: Proved, constraint: TopologySpreadConstraint, pod: Pod) -> b
 
 
 def _selects(proved: Proved, constraint: TopologySpreadConstraint, pod: Pod, *, empty: bool) -> bool:
-    """Whether a constraint selects a pod; a selector that asks for nothing selects only the pod itself."""
+    """Whether a constraint selects a pod; an empty selector selects only the pod itself."""
     selector, own = constraint.label_selector, proved.pod.metadata.labels
     if selector is None:
         return False

@@ -71,7 +71,7 @@ def what_if(
     Returns
     -------
     WhatIf
-        With fewer scenarios where Ctrl-C came; before the first plan it is raised.
+        With fewer scenarios after Ctrl-C; before the first plan the interrupt is raised.
 
     Raises
     ------

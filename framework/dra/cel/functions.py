@@ -151,7 +151,7 @@ def _find(text: str, pattern: str) -> str:
 
 
 def _find_all(text: str, pattern: str, most: int = -1) -> list[str]:
-    """Return the matches; an empty one right behind another is none (Go's Regexp.FindAllString)."""
+    """Return the matches, except an empty one directly after another (Go's Regexp.FindAllString)."""
     found: list[str] = []
     last = -1
     for match in _pattern(pattern).finditer(text):

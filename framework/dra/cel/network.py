@@ -47,7 +47,7 @@ def read_ip(text: str) -> Packed:
 
 
 def is_ip(text: str) -> bool:
-    """Whether a text is an address."""
+    """Whether a string is an IP address."""
     return _is(_address, text)
 
 
@@ -96,7 +96,7 @@ def read_cidr(text: str) -> Packed:
 
 
 def is_cidr(text: str) -> bool:
-    """Whether a text is a network."""
+    """Whether a string is a CIDR."""
     return _is(_network, text)
 
 
@@ -134,7 +134,7 @@ def _is_absolute(text: str) -> bool:
 
 
 def is_url(text: str) -> bool:
-    """Whether a text is an absolute URL or an absolute path."""
+    """Whether a string is an absolute URL or an absolute path."""
     try:
         return _is_absolute(text)
     except ValueError:

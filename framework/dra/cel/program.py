@@ -146,7 +146,7 @@ class Program:
     Raises
     ------
     CompileError
-        If the expression is no CEL, or cannot be a bool.
+        If the expression is not valid CEL, or cannot be a bool.
     """
 
     __slots__ = ("_run", "expression")
@@ -168,7 +168,7 @@ class Program:
         Raises
         ------
         EvaluationError
-            If it fails at run time, gives no bool, or goes on for longer than the runtime lets it.
+            If it fails at run time, does not return a bool, or exceeds the runtime's limit.
         """
         try:
             result = self._run.eval(data=device)

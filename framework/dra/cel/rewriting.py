@@ -76,7 +76,7 @@ def _safe(base: list[str], domain: list[str], *, optional: bool) -> list[str]:
 
 
 def _device_field(tokens: Sequence[str], k: int) -> str:
-    """Return the field if `device.<field>` stands at token k, else an empty text."""
+    """Return the field if `device.<field>` starts at token k, else an empty string."""
     field = tokens[k + 2] if tokens[k : k + 2] == ["device", "."] and len(tokens) > k + 2 else ""
     return field if field in FIELDS else ""
 

@@ -84,7 +84,7 @@ class Alike:
         return None if found is None else self.enough(found)
 
     def enough(self, found: int) -> bool:
-        """Whether the group algorithm succeeds with so many members that find a node."""
+        """Whether the group algorithm succeeds if this many members find a node."""
         return found > 0 and len(self._info.scheduled) + found >= self._info.group.quorum
 
     def count(self, state: "State", within: Bools | None = None) -> int | None:
@@ -141,7 +141,7 @@ class Alike:
         return _Room(members, devices, unsure)
 
     def _places(self, state: "State", nodes: Ints) -> Ints:
-        """Return how many members each of some nodes takes, up to all, beside the pods expected there."""
+        """Return how many members, up to all, fit on each of some nodes with its nominated pods."""
         cluster, i = self._framework.cluster, self._info.pods[0]
         found: Ints = np.full(len(nodes), len(self._info.pods), dtype=np.int64)
         wanted = wanted_room(cluster, i)

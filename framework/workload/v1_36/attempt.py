@@ -110,7 +110,7 @@ class Count(Answer):
 
     @property
     def assignment(self) -> dict[int, int]:
-        """The members that would be assumed; on which nodes is not known, and no placement's score asks."""
+        """The members that would be assumed; their nodes are unknown, and no placement score needs them."""
         return dict.fromkeys(self.members, -1)
 
 

@@ -54,7 +54,7 @@ def breaking(units: Sequence[Unit], ledger: "Ledger") -> frozenset[int]:
 
 
 def _breaks(ledger: "Ledger", left: list[int], j: int) -> bool:
-    """Let pod j draw on its budgets (`left`, changed); say whether one of them has nothing left."""
+    """Charge pod j to its budgets (`left`, modified); return whether one of them is exhausted."""
     for b in ledger.charges(j):
         if left[b] <= 0:
             return True

@@ -168,7 +168,7 @@ class TriedCycle(GroupCycle):
     # -- the group's entry in a trace --
 
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
-        """Write every placement that was tried, with the members' nodes there."""
+        """Describe every placement that was tried, with the members' nodes in it."""
         cluster = self.variant.cluster
         placed = self.result is Result.SCHEDULED or (self.result is Result.WAITING and self.room is None)
         by_placement = self.variant.by_placement

@@ -19,7 +19,7 @@ BY_GROUP: Final = "not eligible due to workload aware preemption enabled"
 
 
 class _Generator(TopologyPlacementGenerator):
-    """Says in 1.36's words that there is no placement."""
+    """Reports the lack of a placement with 1.36's message."""
 
     def nowhere(self, info: PodGroupInfo) -> str:
         """Say no more than that."""

@@ -115,7 +115,7 @@ def _device_faults(device: Device, path: str) -> Faults:
     for name, capacity in device.capacity.items():
         if wrong := attribute_name(name):
             yield Fault(f"{path}.capacity", wrong)
-        # A policy for a device that is not shared has no effect, and is none of the scheduler's.
+        # A policy for an unshared device has no effect, so the scheduler ignores it.
         if device.allow_multiple_allocations and capacity.request_policy is not None:
             where = f"{below(f'{path}.capacity', name)}.requestPolicy"
             yield from _policy_faults(capacity.request_policy, capacity.value, where)

@@ -166,13 +166,13 @@ def address(text: str) -> str:
 
 
 def spelled(text: str | None, rule: Rule, path: str) -> Faults:
-    """Find a text that breaks a rule of spelling; None and the empty text are left to other rules."""
+    """Find a string that breaks a naming rule; None and the empty string are left to other rules."""
     if text and (wrong := rule(text)):
         yield Fault(path, wrong)
 
 
 def all_spelled(texts: Iterable[str], rule: Rule, path: str) -> Faults:
-    """Find texts of a list that break a rule of spelling; an empty one does so, too."""
+    """Find the strings of a list that break a naming rule, including empty ones."""
     for index, text in enumerate(texts):
         if wrong := rule(text):
             yield Fault(f"{path}[{index}]", wrong)

@@ -46,7 +46,7 @@ def _claim_faults(claim: DeviceClaim, path: str) -> Faults:
             ("matchAttribute", constraint.match_attribute),
             ("distinctAttribute", constraint.distinct_attribute),
         ):
-            # Of both, the API server looks at the first one only.
+            # If both are set, the API server validates only the first.
             if value is not None:
                 if wrong := full_attribute_name(value):
                     yield Fault(f"{path}.constraints[{index}].{name}", wrong)

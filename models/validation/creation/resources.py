@@ -37,7 +37,7 @@ def _page(name: str) -> Fraction:
 
 
 def new_amount_faults(amounts: Mapping[str, Fraction], path: str) -> Faults:
-    """Find resources with a name that is none, and memory that is no number of huge pages."""
+    """Find invalid resource names, and amounts that are not a multiple of the huge page size."""
     for name, quantity in amounts.items():
         if wrong := resource_name(name):
             yield Fault(below(path, name), wrong)

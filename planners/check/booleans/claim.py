@@ -44,7 +44,7 @@ class Choice:
 
     @property
     def admin(self) -> bool:
-        """Whether it looks past the claims of others."""
+        """Whether it ignores the claims of others."""
         return bool(getattr(self.want, "admin_access", False))
 
     @property
@@ -158,7 +158,7 @@ class Claim:
                 model.add(sum(devices) == choice.want.count * chosen[name])
 
     def _all(self, name: str, choice: Choice, chosen: cp_model.IntVar) -> None:
-        """Take every device of the node that matches, where its pools are complete."""
+        """Take every device of the node that matches, if its pools are complete."""
         made, devices = self._made, self._devices
         for n, home in self.home.items():
             lacking: list[Linear] = []

@@ -1,4 +1,4 @@
-"""The Booleans of a round, and the one place of the check that asks a solver.
+"""The Booleans of a round, and the check's only solver call.
 
 Rows are added through `Booleans`, which holds the shared placement and eviction variables.
 """
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 Linear: TypeAlias = "cp_model.LinearExpr | int"
 
 MOST_CHOICES = 100_000
-"""Rounds with more pairs of a pod and a node, or of a claim and a device, are not looked at."""
+"""Rounds with more pod-node or claim-device pairs are not checked."""
 
 _WIDEST = 2**30
 
@@ -40,7 +40,7 @@ _OF_VOLUMES = frozenset({names.VOLUME_BINDING, names.VOLUME_RESTRICTIONS, names.
 
 
 class TooLarge(Exception):
-    """A round with more choices than are looked at."""
+    """A round with too many choices to check."""
 
 
 class Booleans:
@@ -57,7 +57,7 @@ class Booleans:
     gone : dict
         Victim -> whether it leaves.
     start, emptied : State
-        The round as it is, and without the victims and without the claims that may be given back.
+        The unchanged round, and the round without the victims and the claims that may be released.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -124,7 +124,7 @@ class Booleans:
         return state
 
     def _nodes(self, i: int) -> list[int]:
-        """Return the nodes that the filters which others cannot help through let a pod have."""
+        """Return the nodes on which a pod passes the filters that other pods cannot help with."""
         helped = self._helped(i)
         cycle = framework_for(self.cluster, i).pre_filter(self.emptied, i)
         every = list(range(self.cluster.n_nodes))

@@ -1,6 +1,6 @@
 """Pod rows: node capacity, victims and their preemptors, budgets and guards, groups.
 
-Each is a consequence of the rules of a plan, said of its end. Groups of groups have no rows of their own.
+Each follows from the rules of a plan, applied to its final state. Composite groups have no rows of their own.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ def _leaves(made: Booleans, v: int) -> Linear:
 
 
 def _budgets(made: Booleans) -> None:
-    """Hold victims to their budgets, but for those that violate one; a guard forbids that."""
+    """Limit victims by their budgets, except for violating victims, which a guard forbids."""
     cluster, violating = made.cluster, {}
     covering = {
         budget: [v for v in made.victims if budget.charges(cluster, v) and not cluster.pods[v].terminating]

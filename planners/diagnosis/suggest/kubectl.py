@@ -57,7 +57,7 @@ def _name(name: str) -> str:
 
 
 def _text(text: str) -> str:
-    """Write a text into a comment: on one line, and quoted for interactive shells that have no comments."""
+    """Format a string for a comment: on one line, and quoted for shells that disable comments."""
     return quote(json.dumps(text)[1:-1])
 
 
@@ -124,7 +124,7 @@ def _without_empty(item: Any) -> Any:
 
 
 def _limit(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
-    """Return the spec with which a budget allows so many disruptions, as its status counts pods."""
+    """Return the spec with which a budget allows this many disruptions, given its status."""
     status = budget.status
     healthy = max(status.current_healthy - allowed, 0)
     if budget.spec.min_available is not None:

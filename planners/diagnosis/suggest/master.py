@@ -1,4 +1,4 @@
-"""The cheapest set of steps that nothing known rules out: one Boolean for each step of the menu.
+"""The master problem: the cheapest set of steps not yet ruled out, with one Boolean for each step.
 
 The trial of one set of steps also rules out other sets: those that relax no rule further, and take the same
 step in certain series (`exact`). The trial's no-good cut requires that some step goes further, or that one of

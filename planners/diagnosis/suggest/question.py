@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from .trial import Make, Trial
 
 _SHARE: Final = 0.4
-"""The share of the time for the best plan of the round as it is."""
+"""The share of the time for the best plan of the unchanged round."""
 
 
 def suggest(
@@ -176,7 +176,7 @@ class Question:
     Attributes
     ----------
     before : Plan
-        The best plan of the round as it is.
+        The best plan of the unchanged round.
     asked : Asked
     alike : tuple of str
         Keys of pods of the same class that wait.
@@ -199,7 +199,7 @@ class Question:
 
     @property
     def snapshot(self) -> Snapshot:
-        """The round as it is."""
+        """The unchanged round."""
         return self.asked.snapshot
 
     @property
@@ -209,7 +209,7 @@ class Question:
 
     @property
     def is_placed(self) -> bool:
-        """Whether the best plan places it as it is."""
+        """Whether the best plan places it without any change."""
         return not self.subject.keys.isdisjoint(self.before.placed())
 
     def run(self, watch: ProgressListener) -> bool:

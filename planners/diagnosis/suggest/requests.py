@@ -1,4 +1,4 @@
-"""Steps that lower requests, and how much can still be asked for.
+"""Steps that lower requests, and the largest request that still fits.
 
 A step is in the menu at the smallest allowed request. If it helps, the amount is raised, starting from an
 estimate based on each node's current free capacity. The estimate does not affect the result.
@@ -36,11 +36,11 @@ _UNITS: Final = {
     "memory": (1, Fraction(2**20)),
     "ephemeral-storage": (1, Fraction(2**20)),
 }
-"""Resources of which less may be asked for: index units in the manifest's unit, and the grid of amounts."""
+"""Resources whose requests may be lowered: index units per manifest unit, and the grid of amounts."""
 
 
 def request_steps(asked: Asked) -> Iterator[Step]:
-    """Yield one step for each resource that pods of a class ask for."""
+    """Yield one step for each resource that the pods of a class request."""
     for info in asked.subject.kinds:
         yield from _lowering(asked, info)
 

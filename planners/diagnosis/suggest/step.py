@@ -40,9 +40,9 @@ class Step:
     own : bool
         Whether only the subject's own rules change, so that plans without it are unaffected.
     lift : function or None
-        From the round to the changed round, where fields of objects change.
+        From the round to the changed round, if fields of objects change.
     change : Change or None
-        The change itself, where something else does.
+        The change itself, if it is not a change of fields.
     counts : bool
         Whether the step may also harm a pod, by changing the pods that a spread constraint, an affinity term
         or a budget counts.

@@ -75,7 +75,7 @@ def find_core(
     Parameters
     ----------
     reasons : sequence of Reason
-        All of them, in the order in which they are given up.
+        All reasons, in the order in which they are dropped.
     start : collection of Reason, optional
         A core that is known already by proof, to be made smaller.
     like : Cluster, optional
@@ -85,7 +85,7 @@ def find_core(
 
 
 class CoreSearch:
-    """The questions about one round without some of its reasons, each asked once.
+    """Cached placeability queries for one round with some of its reasons lifted.
 
     Parameters as of `find_core`.
     """

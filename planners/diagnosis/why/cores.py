@@ -1,4 +1,4 @@
-"""Other minimal cores: further sets of rules that keep a pod waiting, each by itself.
+"""Other minimal cores: further sets of rules, each sufficient to keep a pod pending.
 
 Every unknown core omits at least one rule of each known core. So one rule of each known core is chosen and
 lifted; if the remaining rules still keep the pod pending, they contain a new core. All choices are tried,
@@ -18,17 +18,17 @@ if TYPE_CHECKING:
 
 
 class OtherCores(NamedTuple):
-    """Cores beside the first, and whether there are no more of them."""
+    """The cores other than the first, and whether the list is complete."""
 
     cores: tuple[Core, ...]
     complete: bool
 
 
 def other_cores(search: CoreSearch, first: Core, most: int) -> OtherCores:
-    """Find up to `most` minimal cores beside the first.
+    """Find up to `most` further minimal cores.
 
-    That there are no more is said only where every question was answered in time, and where to lift a rule
-    never makes a pod less placeable.
+    The list is reported as complete only if every query finished in time, and lifting a rule never makes a
+    pod less placeable.
     """
     found = [first]
     waiting: deque[frozenset[int]] = deque([frozenset()])

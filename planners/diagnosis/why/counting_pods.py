@@ -3,10 +3,10 @@
 Counts err in the pod's favour: other pending pods may go to any domain, evictable pods may be gone, and nodes
 may join a count from which a lifted rule excluded them.
 
-Let c be a spread constraint, `low[d]` the pods that it counts and that stay on nodes of domain d that take
-part now, `high[d]` all running ones of d on any node, and `w` those that wait. In every plan, whatever other
-rules of the pod are lifted, the count of d is at least `low[d]` and the minimum at most `min high[d] + w`
-over the domains that take part now. So d takes no pod if
+Let c be a spread constraint, `low[d]` the pods that it counts and that stay on currently eligible nodes of
+domain d, `high[d]` all running ones of d on any node, and `w` the pending ones. In every plan, whichever
+other rules of the pod are lifted, the count of d is at least `low[d]` and the minimum at most `min high[d] +
+w` over the currently eligible domains. So d takes no pod if
 
     low[d] + (1 if the pod counts itself) - (min high + w) > maxSkew
 
@@ -56,7 +56,7 @@ def _matches(term: AffinityTerm, cluster: Cluster, j: int) -> bool:
 
 
 def _waiting(subject: Subject) -> list[int]:
-    """Return all others without a node, those that no plan places among them."""
+    """Return all other pods without a node, including those that no plan places."""
     own = frozenset(subject.pods)
     return [
         info.index
@@ -98,7 +98,7 @@ class SpreadBounds:
 
 
 def spread_bounds(subject: Subject, reason: Reason, stays: tuple[int, ...]) -> SpreadBounds | None:
-    """Return the bounds of a constraint of the pod's own; None for the defaults, and where one fell back."""
+    """Return the bounds of a constraint of the pod's own; None for the defaults, and if one fell back."""
     number = reason.facts.get("constraint")
     cluster, i = subject.cluster, subject.pods[0]
     constraint = next((c for c in hard_constraints(cluster, i) if c.index == number), None)

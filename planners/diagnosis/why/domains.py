@@ -123,7 +123,7 @@ def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[I
     room = np.full(cluster.n_nodes, most, dtype=np.int64)
     by_resource: list[Ints] = []
     for r, name in enumerate(cluster.resources):
-        # A pod whose request is no rule of the core asks for nothing here.
+        # A pod whose request is not in the core requests nothing here.
         asked = [info.request[r] for info in subject.infos]
         least = min(number if (name, amount(name, number)) in wanted else 0 for number in asked)
         alone = np.full(cluster.n_nodes, most, dtype=np.int64)

@@ -36,7 +36,7 @@ def together(cluster: Cluster, asked: Iterable[int]) -> list[int]:
 
 
 def helpers(cluster: Cluster, asked: Iterable[int]) -> list[int]:
-    """Return the others that wait without which the asked pods may find no place, in queue order."""
+    """Return the other pending pods that the pods in question may need, in queue order."""
     needs = _Needs(cluster)
     unit = frozenset(together(cluster, asked))
     found, fresh = set(unit), set(unit)
@@ -50,7 +50,7 @@ def helpers(cluster: Cluster, asked: Iterable[int]) -> list[int]:
 
 
 def looked_at(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
-    """Return those of the others that some pods look for: by affinity, or for a minimum of their spread."""
+    """Return the other pods that some pods depend on, by affinity or for their spread minimum."""
     needs = _Needs(cluster)
     found = {j for i in {needs.like[i]: i for i in pods}.values() for j in needs.looked_at(i)}
     return [j for j in others if j in found]

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 _FEW = 64
-"""Others that wait that are tried as helpers before all of them are."""
+"""The number of pending pods tried as helpers before all of them are."""
 _SHARE = 0.4
 """Their share of the time."""
 
@@ -56,11 +56,11 @@ class Answer:
     ----------
     verdict : Verdict
     cluster : Cluster
-        The round that was asked.
+        The round that was solved.
     outcome : Outcome
-        A replayed plan that places the pod, where the verdict is YES.
+        A replayed plan that places the pod, if the verdict is YES.
     alone : bool
-        Whether the others that wait were not needed to decide it.
+        Whether it was decided without the other pending pods.
     """
 
     verdict: Verdict
@@ -75,7 +75,7 @@ class Answer:
 
 
 def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = None) -> Answer:
-    """Ask whether an admissible plan places one of the pods that `Snapshot.asked` names.
+    """Decide whether an admissible plan places one of the pods that `Snapshot.asked` names.
 
     Parameters
     ----------
@@ -145,7 +145,7 @@ def _with_others(
 
 
 def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -> list[int]:
-    """Return a few of many others: those that help most likely.
+    """Return the few other pods that are most likely to help.
 
     They are the pods that a term or a constraint of the asked ones looks at, and the most important ones that
     may evict, of the class that asks for the least cpu.

@@ -1,4 +1,4 @@
-"""A plan that places a pod or a group, found without a search: by itself, by evictions, or after another pod.
+"""A plan that places a pod or group, found without search: directly, by evictions, or after another pod.
 
 The framework's own cycle finds a pod's node and victims. If that fails, another pending pod may be placed
 first: one that the pod needs nearby, or one that may evict pods that it may not. Every plan found here is
@@ -45,7 +45,7 @@ def by_themselves(cluster: Cluster, unit: Sequence[int]) -> Iterator[Outcome]:
     Parameters
     ----------
     unit : sequence of int
-        One pod, or the waiting members of one group; those that are asked about first.
+        One pod, or the pending members of one group, with the pods in question first.
     """
     initial = State.initial(cluster)
     trial = _Trial(cluster, initial)

@@ -1,4 +1,4 @@
-"""Moves in batches: as many pods leave as the budgets let, and all are bound before the next leave.
+"""Moves in batches: as many pods leave as the budgets allow, and all are bound before the next leave.
 
 A batch is kept only if every replacement in it passes on some node; otherwise it is undone, and those that
 passed are tried without the others.
@@ -44,13 +44,13 @@ class Batches:
         self._homes: list[int] = []
 
     def run(self, pods: Iterable[int], *, whole: bool = False) -> list[int]:
-        """Move running pods, the first ones first as far as that goes; return those that could not move.
+        """Move running pods, in order as far as possible; return those that could not move.
 
         Parameters
         ----------
         whole : bool
-            Whether to stop where one cannot move that its budget lets: then not all can, but for pods that
-            others have to make way for in an order of their own.
+            Whether to stop at a pod that cannot move although its budget allows it. Then not all pods can
+            move, unless others must first make way for it in a particular order.
         """
         waiting = list(pods)
         while waiting:
@@ -95,7 +95,7 @@ class Batches:
         return state
 
     def _batch(self, batch: Sequence[int]) -> Sequence[int]:
-        """Move as many of a batch at once as filters let; return them."""
+        """Move as many pods of a batch at once as the filters allow; return them."""
         while batch:
             bound = self._try(batch)
             if len(bound) == len(batch):

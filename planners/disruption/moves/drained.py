@@ -1,7 +1,7 @@
 """A drain's steps: their check as a drain, and their words.
 
-The check knows the steps alone: they are replayed, every node of the drain is closed and then empty, and of a
-rolling one no more are drained at a time than may be, and each comes back empty.
+The check uses only the steps. They are replayed, and every drained node must be cordoned and then empty. A
+rolling drain must respect its limit on concurrent nodes, and each node must come back empty.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def check_drained(task: Task, changes: Sequence[Change], watch: ProgressListener
 
 
 def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
-    """Yield where steps that are possible one by one are no drain of the task's nodes."""
+    """Yield the reasons why individually valid steps do not drain the task's nodes."""
     moving = task.moving
     where = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
     held = Counter(where.values())
@@ -76,7 +76,7 @@ def faults_of_drain(task: Task, changes: Sequence[Change]) -> Iterator[str]:
 
 
 def stages_of(task: Task, changes: Iterable[Change]) -> tuple[Stage, ...]:
-    """Write down which nodes are drained together, and the batches of each stage.
+    """Return the stages of nodes that are drained together, and the batches of each stage.
 
     A batch is a longest run of marks and leaves before the next bind. A stage of a rolling drain ends when no
     node is being drained; any other drain is one stage.
@@ -88,7 +88,7 @@ def stages_of(task: Task, changes: Iterable[Change]) -> tuple[Stage, ...]:
 
 
 class _Telling:
-    """Stages and batches as the steps go by."""
+    """Collects stages and batches from a sequence of steps."""
 
     def __init__(self, task: Task) -> None:
         self._task = task

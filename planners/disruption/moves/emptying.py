@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .task import Task
 
     Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
-    """Targets of pods in a state, given the nodes that are closed; without those that have none."""
+    """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
 
 # Nodes that a rolling drain looks at before one is taken whose pods have to wait for it, those with the least
 # on them first, and those of them that are tried with the round's best plan.
@@ -61,7 +61,7 @@ class Emptying:
     ----------
     task : Task
     placing : callable
-        The round's best plan, for where greedy placing fails.
+        The round's best plan, used if greedy placement fails.
     deadline : Deadline
         When to stop asking for it (`monotonic`).
     watch : ProgressListener
@@ -81,7 +81,7 @@ class Emptying:
         # How many nodes are tried, and how many together: fewer after a failure, more after a success.
         self._tried = _TRIED
         self._together = task.rolling or 1
-        # How often each node was tried by itself in vain: others come first.
+        # How often each node has failed on its own; nodes with fewer failures come first.
         self._vain: Counter[int] = Counter()
         n = moving.cluster.n_nodes
         self._open = np.ones(n, dtype=np.bool_)
@@ -164,7 +164,7 @@ class Emptying:
         yield from ((node,) for node in able)
 
     def _may_have_room(self, nodes: tuple[int, ...]) -> bool:
-        """Whether sums let all pods of some nodes have places elsewhere."""
+        """Whether total capacity allows all pods of some nodes to be placed elsewhere."""
         pods = [i for n in nodes for i in self._pods_on(n)]
         open_ = self._open.copy()
         open_[list(nodes)] = False

@@ -1,4 +1,4 @@
-"""A cluster in which running pods may be moved, by number: each beside the pod that would replace it."""
+"""An indexed cluster in which running pods may be moved, each paired with its replacement."""
 
 from __future__ import annotations
 

@@ -70,7 +70,7 @@ def _is_replacement(moving: Moving, key: str) -> bool:
 def lack_of_places(
     moving: Moving, state: State, pods: Sequence[int], number: int, open_: Bools
 ) -> Shortage | None:
-    """Whether fewer of some pods have a place than have to, each kind of them looked at as if it came alone.
+    """Whether fewer of some pods fit than required, counting each kind of pod on its own.
 
     Parameters
     ----------
@@ -94,7 +94,7 @@ def lack_of_places(
 def lack_of_room(
     moving: Moving, state: State, pods: Sequence[int], open_: Bools
 ) -> tuple[list[int], Shortage] | None:
-    """Find pods whose replacements together ask for more than the nodes that take them have free.
+    """Find pods whose replacements together request more than their feasible nodes have free.
 
     Parameters as for `lack_of_places`; all of the pods have to have a place.
 
@@ -128,7 +128,7 @@ def _by_class(moving: Moving, pods: Sequence[int]) -> Iterator[tuple[int, list[i
 def _takers(cluster: Cluster, new: int, open_: Bools) -> Bools:
     """Return the nodes that take a pod as far as that does not depend on other pods; bool[N].
 
-    Claims that leaving pods give back may be allocated elsewhere: they rule no node out.
+    Claims that departing pods release may be allocated elsewhere, so they rule out no node.
     """
     if cluster.pods[new].pod.spec.resource_claims:
         return open_

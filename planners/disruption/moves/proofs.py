@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     """Why some nodes cannot be empty before any others, since a need of their pods cannot be met."""
 
     MostPlaces = Callable[[State, Collection[int], Collection[int]], int]
-    """The most pods that have a place at once, given the nodes that are closed."""
+    """The most pods that can be placed at once, given the cordoned nodes."""
 
 
 class Need(NamedTuple):
-    """That at least so many of some pods have places elsewhere, since their budget lets no more be away."""
+    """A minimum number of pods that must fit elsewhere, since their budget limits disruptions."""
 
     pods: list[int]
     number: int

@@ -68,7 +68,7 @@ def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deall
     Raises
     ------
     ReplayFailure
-        For a step that says nothing, or several things, or names a pod or node that is not there.
+        If a step has no action or several, or names an unknown pod or node.
     """
     cluster = moving.cluster
     found: list[Change | Deallocate] = []
@@ -130,8 +130,8 @@ def follow(
 class _Run:
     """The state, the cordoned nodes, and the pods in transit.
 
-    A pod is on the way from its mark until its replacement is bound: so long it takes one of its budgets. One
-    that terminates in the input may leave at any time, and nothing replaces it.
+    A pod is in transit, and counts against its budgets, from its mark until its replacement is bound. One
+    that terminates in the input may leave at any time, and is not replaced.
     """
 
     def __init__(self, moving: Moving, state: State, closed: set[int], waiting: set[int]) -> None:

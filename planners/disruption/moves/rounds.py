@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 
-# The one priority of all replacements where only their number is asked for.
+# The common priority of all replacements if only their number matters.
 _LEVEL: Final = 0
 
 
@@ -46,7 +46,7 @@ def places(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
 ) -> dict[int, int]:
-    """Find places for the replacements of running pods on nodes that are not closed.
+    """Find places for the replacements of running pods on nodes that are not cordoned.
 
     Returns
     -------
@@ -101,7 +101,7 @@ def most_places(
 def _solved(
     moving: Moving, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
 ) -> Plan:
-    """Solve a round; Ctrl-C ends all of it, since a part of a drain is none."""
+    """Solve a round; Ctrl-C aborts it, since a partial drain is of no use."""
     plan = solve_round(snapshot, options, progress, like=moving.cluster).plan
     if plan.stats.interrupted:
         raise KeyboardInterrupt
@@ -169,7 +169,7 @@ def _without_places(node: Node) -> Node:
 
 
 def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
-    """Return a pod with no more rules than those that more pods elsewhere never help to keep."""
+    """Return a pod with only the rules that additional pods can never help to satisfy."""
     spec, affinity = pod.spec, pod.spec.affinity
     if affinity is not None:
         affinity = affinity.model_copy(update={"pod_affinity": None})

@@ -1,4 +1,4 @@
-"""An order of moves whose targets are given: batches that no budget minds, each bound before the next.
+"""An order of moves with given targets: batches within the budgets, each bound before the next.
 
 Batches are tried first: as many pods leave as the budgets allow, limited to those whose replacements then
 pass every filter. If that gets stuck, a depth-first search over all orders from the start finds one, proves
@@ -68,7 +68,7 @@ def sequence(
         Running pod (v, or v' that moves on) to the node of its replacement, in the order in which they are
         preferably moved.
     effort : int
-        States that the depth-first search looks at before it gives up.
+        The most states that the depth-first search visits.
     closed : collection of int
         Cordoned nodes.
     """

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def steps_of(cluster: Cluster, changes: Iterable[Change | Move]) -> tuple[MoveStep, ...]:
-    """Write steps down, with the names of pods, nodes and claims."""
+    """Return the steps with the names of their pods, nodes and claims."""
     keys, names = [info.key for info in cluster.pods], cluster.node_names
 
     def step(change: Change | Move) -> MoveStep:

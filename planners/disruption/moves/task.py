@@ -30,7 +30,7 @@ class DrainOptions:
     Attributes
     ----------
     rolling : int or None
-        How many nodes are drained at a time, and come back; None for all at once, which stay closed.
+        How many nodes are drained at a time and then uncordoned; None for all at once, which stay cordoned.
     leave_unmovable : bool
         Whether pods that may not move stay, and the nodes count as empty without them.
     moves : MoveOptions

@@ -1,4 +1,4 @@
-"""The reasons that a round may have against a pod, and the round without any of them.
+"""The reasons that may keep a pod pending, and the round with any of them lifted.
 
 There is one file for each kind of rule. A core is minimised in the order of the list: earlier reasons are
 dropped first, so that of two explanations the more informative one, a sum of requests, remains.
@@ -35,7 +35,7 @@ def reasons_of(subject: Subject) -> list[Reason]:
 
 
 def _merged(one: Reason, other: Reason) -> Reason:
-    """Return a rule that several pods have in the same words: lifted, it is lifted for all of them."""
+    """Merge a rule that several pods share with the same text, so that it is lifted for all of them."""
     return replace(one, lift=lambda snapshot: other.lift(one.lift(snapshot)))
 
 

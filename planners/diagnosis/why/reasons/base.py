@@ -73,9 +73,9 @@ class Subject:
     pods : tuple of int
         The pods, at least one.
     group : Group or None
-        The group that is asked about, or whose member the pod is; None for a group of groups.
+        The group in question, or the pod's group; None for a composite group.
     whole : bool
-        Whether the group is asked about, not one pod.
+        Whether the subject is the whole group, not one pod.
     leaves : tuple of Group
         The groups of a group of groups.
     """

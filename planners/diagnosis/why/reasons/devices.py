@@ -163,7 +163,7 @@ def _on_devices(key: str, change: Callable[[DeviceClaim], dict[str, Any]], snaps
 
 
 def _without_requested(key: str, name: str, snapshot: Snapshot) -> Snapshot:
-    """Leave a request out; with the last one the claim leaves its pods, as a claim asks for something."""
+    """Remove a request; removing the last one detaches the claim, since a claim needs a request."""
     changed = _on_devices(key, partial(_without_request, name), snapshot)
     claim = next(item for item in changed.resource_claims if item.key == key)
     if claim.spec.devices.requests:
