@@ -130,8 +130,8 @@ class Admission:
         if known.source is not template:
             stored = template.model_copy(update={"spec": stored.spec})
         # Marking these fields as set in advance lets all pods share one set of field names.
-        meta = _telling(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
-        status = _telling(stored.status, ("conditions", "phase", "start_time"))
+        meta = _with_fields_set(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
+        status = _with_fields_set(stored.status, ("conditions", "phase", "start_time"))
         stored = stored.model_copy(update={"metadata": meta, "status": status})
         if len(self._blanks) >= _MOST_SPECS:
             self._blanks.clear()
@@ -164,7 +164,7 @@ class Admission:
         return known
 
 
-def _telling(part: M, names: Iterable[str]) -> M:
+def _with_fields_set(part: M, names: Iterable[str]) -> M:
     """Return a part of an object with some fields marked as explicitly set, regardless of their values."""
     return part.model_copy(update={name: getattr(part, name) for name in names})
 

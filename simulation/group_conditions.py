@@ -31,7 +31,7 @@ def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collect
     if isinstance(unit, GroupName):
         group = world.objects.get(PodGroup, unit.key) if not unit.workload else None
         if group is not None:
-            _tell(world, group, condition)
+            _write_condition(world, group, condition)
         return
     nodes = list(world.queue.trees.nodes(unit))
     placed: set[tuple[str, str]] = set()
@@ -39,11 +39,13 @@ def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collect
         if (isinstance(item, PodGroup) and item.key in bound) or (item.kind, item.key) in placed:
             placed |= {(item.kind, item.key), (CompositePodGroup().kind, parent_of(item))}
     for item in nodes:
-        told = condition if condition.status != "True" or (item.kind, item.key) in placed else _NOT_PLACED
-        _tell(world, item, told)
+        effective = (
+            condition if condition.status != "True" or (item.kind, item.key) in placed else _NOT_PLACED
+        )
+        _write_condition(world, item, effective)
 
 
-def _tell(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:
+def _write_condition(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:
     """Write one condition; a group that was scheduled once keeps that condition."""
     if isinstance(item, CompositePodGroup):
         condition = condition.model_copy(update={"type": _OF_TREES})

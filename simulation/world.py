@@ -68,7 +68,7 @@ class World:
         self.listeners = Listeners()
         self._handlers = EventHandlers(self.queue)
         self._pods, self._nodes = self.objects.by_key(Pod), self.objects.by_key(Node)
-        self._told = (0, scenario.snapshot.now)
+        self._cached_time = (0, scenario.snapshot.now)
         self._admission = Admission(scenario.name, self.gates, self.objects, lambda: self.now)
         self.factory = PodFactory(replace(scenario.snapshot, resource_quotas=()))
         self._bound_specs: dict[tuple[int, str], tuple[PodSpec, PodSpec]] = {}
@@ -88,12 +88,12 @@ class World:
     @property
     def now(self) -> datetime:
         """The time as timestamps have it, to the microsecond."""
-        moment, told = self._told
+        moment, timestamp = self._cached_time
         if moment != self.clock.now:
             moment = self.clock.now
-            told = self.scenario.snapshot.now + timedelta(microseconds=moment // 1000)
-            self._told = (moment, told)
-        return told
+            timestamp = self.scenario.snapshot.now + timedelta(microseconds=moment // 1000)
+            self._cached_time = (moment, timestamp)
+        return timestamp
 
     # -- changes ------------------------------------------------------------
 

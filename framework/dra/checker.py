@@ -196,10 +196,10 @@ class _ClaimCheck:
     def _of_nodes(self, found: Sequence[Served]) -> Iterator[str]:
         """Find a node that the allocation claims can reach its devices, but that cannot reach one."""
         here = self._item.node
-        said = self._reach.selected(self._item.allocation.selector)
-        if here not in said:
+        selected_nodes = self._reach.selected(self._item.allocation.selector)
+        if here not in selected_nodes:
             yield f"{self._where}: was allocated for node {here}, which its node selector excludes"
-        wrong = {served.id: said - self._from(served) for served in found}
+        wrong = {served.id: selected_nodes - self._from(served) for served in found}
         for name in self._reach.in_order(frozenset().union(*wrong.values())):
             for served in found:
                 if name in wrong[served.id]:

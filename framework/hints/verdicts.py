@@ -101,8 +101,8 @@ def judge(
     for happened in occurrences(old, new, gates) if case.time is None else (time_event(case.time),):
         waiting = hints.matching(happened.event)
         # For other kinds there is no handler unless some plugin waits for the action.
-        heard = bool(waiting) or isinstance(happened.old or happened.new, (Pod, Node))
-        offered = heard and happened.offered(pod)
+        handled = bool(waiting) or isinstance(happened.old or happened.new, (Pod, Node))
+        offered = handled and happened.offered(pod)
         matched = [
             item
             for name, item in waiting

@@ -39,9 +39,9 @@ def desired_count_shortfall(cluster: Cluster, end: State, placed: Mapping[int, i
         if group.desired_count is None or not group.topology_keys:
             continue
         nodes = domain_nodes(cluster, group, placed[new[0]])
-        standing = sum(end.node_of[i] >= 0 for i in group.members)
+        on_nodes = sum(end.node_of[i] >= 0 for i in group.members)
         room = int(room_for(cluster, end, group.pending[0])[nodes].sum())
-        total += max(0, group.desired_count - int(standing) - room)
+        total += max(0, group.desired_count - int(on_nodes) - room)
     return total
 
 

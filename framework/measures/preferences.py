@@ -125,9 +125,9 @@ def _by_weight(cluster: Cluster, placed: Mapping[int, int], plugin: str) -> dict
 
 def _matching_in(cluster: Cluster, end: State, term: AffinityTerm, domain: int) -> int:
     ids = cluster.domains(term.topology_key).ids
-    standing = np.flatnonzero(end.node_of >= 0)
+    on_nodes = np.flatnonzero(end.node_of >= 0)
     return sum(
-        ids[end.node_of[j]] == domain and matches_incoming(cluster, term, j) for j in standing.tolist()
+        ids[end.node_of[j]] == domain and matches_incoming(cluster, term, j) for j in on_nodes.tolist()
     )
 
 

@@ -227,8 +227,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 verdicts[~reached] = _ELSEWHERE
         for nodes, answers in data.answers:
             if answers is not None:
-                said = answers.verdicts(state.claims, passed & nodes)
-                np.copyto(verdicts, said, where=nodes & (said != FITS))
+                allocator_verdicts = answers.verdicts(state.claims, passed & nodes)
+                np.copyto(verdicts, allocator_verdicts, where=nodes & (allocator_verdicts != FITS))
         return verdicts
 
     def fork(self, data: _Pod, state: "State", i: int, n: int) -> _Fork:
@@ -363,7 +363,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return np.zeros(len(nodes), dtype=np.int64)
         specs = [self._index.spec(key) for key in data.free]
         fixed = sum(
-            _worth(
+            _claim_score(
                 self._index.spec(key), [result.request for result in state.claims.allocations[key].results]
             )
             for key, _ in data.bound
@@ -372,7 +372,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return np.full(len(nodes), fixed, dtype=np.int64)
         found = [
             sum(
-                _worth(spec, [pick.want.result for pick in picks])
+                _claim_score(spec, [pick.want.result for pick in picks])
                 for spec, picks in zip(specs, self._answer(data, state, n).picks, strict=False)
             )
             for n in nodes.tolist()
@@ -428,7 +428,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return FreedClaim(NOTHING_HELPS)
 
 
-def _worth(spec: ClaimSpec, allocated: Sequence[str]) -> int:
+def _claim_score(spec: ClaimSpec, allocated: Sequence[str]) -> int:
     """Return the score of one claim, given the requests that were allocated (`request/alternative`)."""
     return sum(
         MOST_ALTERNATIVES - place

@@ -112,7 +112,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         super().__init__(cluster, args)
         self._args = cast("InterPodAffinityArgs", args)
         self._by_class: dict[int, _Rules | None] = {}
-        self._wishes_by_class: dict[int, list[_Wish]] = {}
+        self._preferences_by_class: dict[int, list[_Wish]] = {}
 
     def _rules(self, i: int) -> _Rules | None:
         cls = self.cluster.pods[i].but_claims
@@ -259,8 +259,8 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
             return [Missing(key, f"the node has no label {key}", facts=facts)]
         if any(matches_all(self.cluster, terms, j) for j in self._in_domain(n, key, state)):
             return []
-        who = "no pod that matches all terms" if len(terms) > 1 else f"no pod {selected(term.selector)}"
-        return [Missing(key, f"{who} in {domain}", facts=facts)]
+        subject = "no pod that matches all terms" if len(terms) > 1 else f"no pod {selected(term.selector)}"
+        return [Missing(key, f"{subject} in {domain}", facts=facts)]
 
     def _apart(self, n: int, key: str, pods: list[int], why: str) -> list[Missing]:
         if not pods:
@@ -271,19 +271,19 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
     def may_prefer(self, i: int) -> bool:
         """Whether there is any preferred term that the pod has or is meant by."""
-        return bool(self._wishes(i))
+        return bool(self._preferences(i))
 
-    def _wishes(self, i: int) -> list[_Wish]:
+    def _preferences(self, i: int) -> list[_Wish]:
         cls = self.cluster.pods[i].but_claims
-        wishes = self._wishes_by_class.get(cls)
-        if wishes is None:
-            wishes = self._wishes_by_class[cls] = list(_wishes(self.cluster, i, self._args))
-        return wishes
+        preferences = self._preferences_by_class.get(cls)
+        if preferences is None:
+            preferences = self._preferences_by_class[cls] = list(_preferences(self.cluster, i, self._args))
+        return preferences
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> _Preference | None:
         """Add up the weights by domain; skips a pod for which no term is met anywhere."""
         data = _Preference()
-        for domains, matcher, weight in self._wishes(i):
+        for domains, matcher, weight in self._preferences(i):
             counts = state.tally(matcher, domains.bins)
             if counts.any():
                 before = data.per_key.get(domains.key)
@@ -306,7 +306,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return (float(MAX_NODE_SCORE) * shares).astype(np.int64)
 
 
-def _wishes(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_Wish]:
+def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_Wish]:
     """List the preferred terms that affect pods of i's class: their own, then those of other pods."""
     terms = cluster.pods[i].terms
     own = ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity))

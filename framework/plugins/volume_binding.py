@@ -129,9 +129,9 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         about_bound = bool(verdict & (OUT_OF_REACH | GONE))
         about_unbound = bool(verdict & (NO_VOLUME | NO_SPACE))
         return tuple(
-            Missing(key, f"claim {key} is {standing}", facts={"claim": key})
+            Missing(key, f"claim {key} is {binding_state}", facts={"claim": key})
             for key in keys
-            for standing in ("not bound yet" if key in unbound else "bound to a volume",)
+            for binding_state in ("not bound yet" if key in unbound else "bound to a volume",)
             if (about_unbound if key in unbound else about_bound)
         )
 

@@ -104,7 +104,7 @@ class _Movable:
         self.cluster = cluster
         self.on: dict[int, list[int]] = {}
         self.kept: Bools = np.zeros(cluster.n_nodes, dtype=bool)
-        self._standing: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=cluster.dtype)
+        self._immovable: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=cluster.dtype)
         found = movable(cluster, MoveOptions())
         keeping = found.blocking()
         for i in cluster.bound:
@@ -112,7 +112,7 @@ class _Movable:
             if i in found.reasons:
                 self.kept[info.initial_node] |= i in keeping
                 if not info.terminating:
-                    self._standing[:, info.initial_node] += _taken(cluster, [i])
+                    self._immovable[:, info.initial_node] += _taken(cluster, [i])
             else:
                 self.on.setdefault(info.initial_node, []).append(i)
         self.kept[[cluster.node_index[name] for name in protected_nodes(cluster.snapshot, MoveOptions())]] = (
@@ -139,12 +139,12 @@ class _Movable:
         its current load if that is larger.
         """
         cluster = self.cluster
-        moving, least = np.zeros_like(self._standing), np.zeros_like(self._standing)
+        moving, least = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
         for node, pods in self.on.items():
             moving[:, node] = _taken(cluster, pods)
             least[:, node] = _taken(cluster, [i for i in pods if _simple(cluster, i)])
             least[-1, node] = len(pods)
-        room = np.maximum(np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._standing, moving)
+        room = np.maximum(np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, moving)
         needed = max(
             _fewest(there[~self.kept], int(wanted.sum() - there[self.kept].sum()))
             for there, wanted in zip(room, least, strict=True)

@@ -81,7 +81,7 @@ class _Run:
         self._expected: dict[int, tuple[int, ...]] = {}
         self._hopeless: set[tuple[Hashable, int, int]] = set()
         # The pods that, in the current pass, wait for a terminating pod on their nominated node.
-        self._told_to_wait: set[int] = set()
+        self._awaiting_victims: set[int] = set()
         # The nominations that passes have ended with since a pod was last bound or left.
         self._seen: set[frozenset[tuple[int, int]]] = set()
         self.outcome = GreedyOutcome(self._state)
@@ -91,7 +91,7 @@ class _Run:
         self.outcome.passes += 1
         before = len(self.outcome.steps)
         leaving: dict[int, int] = {}
-        self._told_to_wait.clear()
+        self._awaiting_victims.clear()
         tried, phase = 0, f"greedy, pass {self.outcome.passes}: pods"
         for unit in units(self._cluster, self._waiting, first=self.outcome.passes == 1):
             self._watch(phase, tried, len(self._waiting))
@@ -126,7 +126,7 @@ class _Run:
         if cycle.outcome == "nominated":
             self._expected[i] = cycle.victims
         elif cycle.preemption is not None and cycle.preemption.ineligible == WAITING:
-            self._told_to_wait.add(i)
+            self._awaiting_victims.add(i)
         self._depart([(j, i) for j in cycle.victims], leaving)
         apply(state, cycle, self._ledger)
         self._note(cycle)
@@ -205,7 +205,7 @@ class _Run:
         where = {i: int(self._state.node_of[i]) for i in group.members if self._state.node_of[i] >= 0}
         return gaining_stand(group, where, bound)
 
-    def _worth_waiting(self, i: int, node: int) -> bool:
+    def _fits_after_waiting(self, i: int, node: int) -> bool:
         """Whether a nominated pod passes once the pods that terminate on its node are gone.
 
         If not, kube-scheduler clears the nomination as soon as they are gone: other pods have taken the
@@ -227,7 +227,7 @@ class _Run:
         for i, node in nodes.items():
             framework = framework_for(self._cluster, i)
             passes = framework.filter_nominated(state, i, node).ok and not framework.binding_error(state, i)
-            if not passes and i in self._told_to_wait and self._worth_waiting(i, node):
+            if not passes and i in self._awaiting_victims and self._fits_after_waiting(i, node):
                 waiting += 1
                 continue
             if group is None:

@@ -53,12 +53,12 @@ class TreeCycle(PlacedCycle):
         keys = {i: leaf.key for leaf in root.leaves() for i in leaf.pending}
         tried: set[int] = set()
         if self.trial is not None:
-            for member in _Teller(self, ledger).tell(state.copy(), self.trial, ""):
+            for member in _MemberOutcomes(self, ledger).below(state.copy(), self.trial, ""):
                 tried.add(member.cycle.pod)
                 yield member
         for i in self.info.pods:
             if i not in tried:
-                yield _told(self, Cycle(i), "", self.refusal, keys[i])
+                yield _member_outcome(self, Cycle(i), "", self.refusal, keys[i])
 
     def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
         """Return the tree's trace entry, with the groups that were tried, parents first."""
@@ -118,14 +118,14 @@ def _is_apart(cluster: "Cluster", state: "State", root: Composite, j: int, assig
     return False
 
 
-class _Teller:
+class _MemberOutcomes:
     """Walks through a trial again and reports each member's outcome."""
 
     def __init__(self, cycle: TreeCycle, ledger: "Ledger") -> None:
         self._cycle = cycle
         self._ledger = ledger
 
-    def tell(self, state: "State", node: Trial, above: str) -> Iterator[Member]:
+    def below(self, state: "State", node: Trial, above: str) -> Iterator[Member]:
         """Report the members below a node and place them in `state`; `above` is its parents' refusal."""
         refusal = node.refusal or above
         if isinstance(node.info.group, Composite):
@@ -139,28 +139,30 @@ class _Teller:
     def _children(self, state: "State", node: Trial, refusal: str) -> Iterator[Member]:
         assert isinstance(node.info.group, Composite)
         for child in node.children:
-            yield from self.tell(state, child, refusal)
+            yield from self.below(state, child, refusal)
         for group in node.info.group.children[len(node.children) :]:
             for i in group.pending:
                 if i in node.info.pods:
-                    yield _told(self._cycle, Cycle(i), "", refusal, group.key)
+                    yield _member_outcome(self._cycle, Cycle(i), "", refusal, group.key)
 
     def _pod_group(self, state: "State", node: Trial, refusal: str) -> Iterator[Member]:
         cycle, key = self._cycle, node.info.group.key
-        told = 0
+        reported = 0
         if node.placement is not None:
             steps = walk(cycle.variant, state, node.info, node.placement, self._ledger)
             for own, tried in zip(steps, node.cycles, strict=False):
-                told += 1
+                reported += 1
                 complete(framework_for(cycle.variant.cluster, own.pod), state, own)
                 message = own.message(cycle.variant.cluster.n_nodes)
                 kept = replace(own, allocations=tried.allocations)
-                yield _told(cycle, kept, message, refusal, key, node.placement.name)
-        for i in node.info.pods[told:]:
-            yield _told(cycle, Cycle(i), "", refusal, key)
+                yield _member_outcome(cycle, kept, message, refusal, key, node.placement.name)
+        for i in node.info.pods[reported:]:
+            yield _member_outcome(cycle, Cycle(i), "", refusal, key)
 
 
-def _told(tree: TreeCycle, own: Cycle, message: str, refusal: str, group: str, placement: str = "") -> Member:
+def _member_outcome(
+    tree: TreeCycle, own: Cycle, message: str, refusal: str, group: str, placement: str = ""
+) -> Member:
     """Adjust a member's own cycle to the tree's outcome."""
     if tree.error:
         text = own.error or tree.refusal

@@ -66,35 +66,35 @@ def patch(changed: Changed, change: Patch) -> Changed:
     return _replaced(changed, old, _merged(old.to_manifest(), change.merge))
 
 
-def _put(raw: Any, path: list[str | int], value: Any, told: str) -> None:
+def _put(raw: Any, path: list[str | int], value: Any, label: str) -> None:
     """Set a value at a path, creating maps as needed; null deletes the existing value."""
     here = raw
     for step, after in itertools.pairwise(path):
-        here = _child(here, step, [] if isinstance(after, int) else {}, told)
+        here = _child(here, step, [] if isinstance(after, int) else {}, label)
     last = path[-1]
     if isinstance(last, int):
-        _child(here, last, None, told)
+        _child(here, last, None, label)
         if value is None:
             del here[last]
         else:
             here[last] = value
     elif not isinstance(here, dict):
-        raise KubestowError(f"{told}: {last!r} is not inside a map")
+        raise KubestowError(f"{label}: {last!r} is not inside a map")
     elif value is None:
         here.pop(last, None)
     else:
         here[last] = value
 
 
-def _child(here: Any, step: str | int, empty: Any, told: str) -> Any:
+def _child(here: Any, step: str | int, empty: Any, label: str) -> Any:
     if isinstance(step, int):
         if not isinstance(here, list) or step > len(here):
-            raise KubestowError(f"{told}: there is no item [{step}]")
+            raise KubestowError(f"{label}: there is no item [{step}]")
         if step == len(here):
             here.append(empty)
         return here[step]
     if not isinstance(here, dict):
-        raise KubestowError(f"{told}: {step!r} is not inside a map")
+        raise KubestowError(f"{label}: {step!r} is not inside a map")
     if here.get(step) is None:
         here[step] = empty
     return here[step]

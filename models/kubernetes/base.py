@@ -188,18 +188,18 @@ class KubeModel(BaseModel):
         cls = self.__class__
         fields = cls.__pydantic_fields__
         values = self.__dict__
-        told = self.__pydantic_fields_set__
+        fields_set = self.__pydantic_fields_set__
         if len(values) > len(fields):
             values = {name: value for name, value in values.items() if name in fields}
         if update:
             values = {**values, **update}
-            if not told.issuperset(update):
-                told = told.union(update)
+            if not fields_set.issuperset(update):
+                fields_set = fields_set.union(update)
         else:
             values = values.copy()
         made = object.__new__(cls)
         _set_values(made, values)
-        _set_told(made, told)
+        _set_fields_set(made, fields_set)
         _set_extra(made, None)
         _set_private(made, None)
         return made
@@ -207,6 +207,6 @@ class KubeModel(BaseModel):
 
 # A frozen model rejects assignments, and `object.__setattr__` repeats the lookup for each name.
 _set_values = BaseModel.__dict__["__dict__"].__set__
-_set_told = BaseModel.__dict__["__pydantic_fields_set__"].__set__
+_set_fields_set = BaseModel.__dict__["__pydantic_fields_set__"].__set__
 _set_extra = BaseModel.__dict__["__pydantic_extra__"].__set__
 _set_private = BaseModel.__dict__["__pydantic_private__"].__set__

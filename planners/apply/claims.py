@@ -124,8 +124,8 @@ class Claims:
             place=place,
         )
         yield self._status(number, place, claim, reservation, allocates=True)
-        told = {"resourceClaimName": name, "requestMappings": list(claim.request_mappings)}
-        status = {"extendedResourceClaimStatus": told}
+        claim_status = {"resourceClaimName": name, "requestMappings": list(claim.request_mappings)}
+        status = {"extendedResourceClaimStatus": claim_status}
         yield status_patched(
             number, "tell", f"record that claim in the status of pod {pod.pod}", owner, pod.uid, status
         )

@@ -72,10 +72,10 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
 
 def _unread(document: Mapping[str, Any]) -> Iterator[Finding]:
     """Name the fields that the check ignores, each once."""
-    told = {name for name in _UNREAD if name in document}
-    told |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
-    if told:
-        yield Finding(f"fields other than the evidence: {', '.join(sorted(told))}", None, "not examined")
+    present = {name for name in _UNREAD if name in document}
+    present |= {f"tier.{name}" for name in _UNREAD_OF_TIER if name in (document.get("tier") or ())}
+    if present:
+        yield Finding(f"fields other than the evidence: {', '.join(sorted(present))}", None, "not examined")
 
 
 def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
@@ -114,7 +114,7 @@ def _core(
     for key, row in zip(rows, document["core"], strict=True):
         reason = known.get(key)
         claim = f"{row['object']}: {row['text']}"
-        holds = reason is not None and _as_told(subject, reason, row)
+        holds = reason is not None and _matches_row(subject, reason, row)
         yield Finding(claim, holds, "looked up in the input")
         if reason is None:
             return
@@ -135,7 +135,7 @@ def _core(
     yield from _impossible(snapshot, lifted(asked, others), subject, core, document)
 
 
-def _as_told(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
+def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
     """Whether the facts and the counts of a rule are those of the input."""
     counts = counts_of(subject, reason).get("counts")
     facts = json.loads(json.dumps(dict(reason.facts)))

@@ -76,7 +76,7 @@ class _Search:
 
     def visit(self, state: State, moves: tuple[Move, ...], given: _Given) -> bool:
         """Visit a state and all its successors."""
-        key = (self._situation(moves), tuple(sorted((claim, _ids(had)) for claim, had in given.items())))
+        key = (self._state_key(moves), tuple(sorted((claim, _ids(had)) for claim, had in given.items())))
         if key in self.seen:
             return False
         if len(self.seen) >= MOST_SITUATIONS:
@@ -120,7 +120,7 @@ class _Search:
         after.remove(v)
         return self.visit(after, (*steps, Leave(v)), given)
 
-    def _situation(self, moves: tuple[Move, ...]) -> tuple[object, ...]:
+    def _state_key(self, moves: tuple[Move, ...]) -> tuple[object, ...]:
         """Return the state that later steps depend on: new placements, and victims with their preemptors."""
         placed = bound_nodes(moves)
         where = tuple(

@@ -89,43 +89,47 @@ def _not_emptied(
     return ""
 
 
-def check_drain(snapshot: Snapshot, told: Drain) -> list[Finding]:
+def check_drain(snapshot: Snapshot, document: Drain) -> list[Finding]:
     """Replay the steps of a drain, and compare its stages and counts with them."""
-    return [*_drain(snapshot, told)]
+    return [*_drain(snapshot, document)]
 
 
-def _drain(snapshot: Snapshot, told: Drain) -> Iterator[Finding]:
+def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     beside = "obstacles, onceOpen, inNameOrder, stats"
-    if told.verdict != "possible":
-        yield Finding(f"the drain is {told.verdict}", None, "no steps to replay: relies on `kubestow drain`")
+    if document.verdict != "possible":
+        yield Finding(
+            f"the drain is {document.verdict}", None, "no steps to replay: relies on `kubestow drain`"
+        )
         yield Finding(f"fields other than the steps: {beside}", None, "not examined")
         return
-    if fault := _not_emptied(snapshot, told.nodes, told.steps, (each.pod for each in told.staying)):
+    if fault := _not_emptied(
+        snapshot, document.nodes, document.steps, (each.pod for each in document.staying)
+    ):
         yield Finding(_EMPTY, False, fault)
         return
-    reasons = {each.reason for each in told.staying}
+    reasons = {each.reason for each in document.staying}
     if _NEVER in reasons:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
     options = _letting(reasons)
-    evicted = {step.mark for step in told.steps if step.mark}
+    evicted = {step.mark for step in document.steps if step.mark}
     task = task_of(
-        snapshot, told.nodes, DrainOptions(rolling=told.rolling, moves=options), unwatched, evicted
+        snapshot, document.nodes, DrainOptions(rolling=document.rolling, moves=options), unwatched, evicted
     )
     try:
-        changes: list[Change] = [*changes_of(task.moving, told.steps)]  # type: ignore[list-item]
+        changes: list[Change] = [*changes_of(task.moving, document.steps)]  # type: ignore[list-item]
         check_drained(task, changes, unwatched)
     except ReplayFailure as error:
         yield Finding(_EVERY_STEP, False, str(error))
         return
-    yield Finding(_EVERY_STEP, True, f"{len(told.steps)} steps replayed")
+    yield Finding(_EVERY_STEP, True, f"{len(document.steps)} steps replayed")
     yield Finding(_EMPTY, True, "derived from the steps")
     stages = stages_of(task, changes)
-    yield Finding("the stages match the steps", stages == told.stages, "compared with the steps")
+    yield Finding("the stages match the steps", stages == document.stages, "compared with the steps")
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
     counted = (len(moves), sum(move.waits for move in moves))
-    yield Finding("moves and waits", counted == (told.moves, told.waits), "counted in the steps")
-    yield _nobody_moves((each.pod for each in told.staying), (move.pod for move in moves))
+    yield Finding("moves and waits", counted == (document.moves, document.waits), "counted in the steps")
+    yield _check_staying((each.pod for each in document.staying), (move.pod for move in moves))
     yield Finding(f"fields other than the steps: {beside}", None, "not examined")
 
 
@@ -138,20 +142,20 @@ def _letting(reasons: Collection[str]) -> MoveOptions:
     )
 
 
-def check_rebalance(snapshot: Snapshot, told: Rebalance) -> list[Finding]:
+def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
     """Replay the steps of the best moves, and those of the baseline."""
-    findings = [*_rebalancing(snapshot, told, told.optimal, "the optimum")]
-    findings += _rebalancing(snapshot, told, told.heuristic, told.rule)
+    findings = [*_rebalancing(snapshot, document, document.optimal, "the optimum")]
+    findings += _rebalancing(snapshot, document, document.heuristic, document.rule)
     beside = "tiers (except moves), freed, front, movable, stats"
     return [*findings, Finding(f"fields other than the steps: {beside}", None, "not examined")]
 
 
-def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
+def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
     """Replay one set of moves, and compare their summary with the steps."""
     numbered = moving_of(snapshot, plan.steps)
     cluster = numbered.cluster
     try:
-        replay_moves(numbered, plan.steps, admit=told.goal == "admit")
+        replay_moves(numbered, plan.steps, admit=document.goal == "admit")
     except ReplayFailure as error:
         yield Finding(f"{name}: {_EVERY_STEP}", False, str(error))
         return
@@ -160,8 +164,8 @@ def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: s
     keys = [info.key for info in cluster.pods]
     origin = {keys[new]: keys[old] for new, old in numbered.original.items()}
     moved = {(origin[pod], pod, node) for pod, node in ends.items() if pod in origin}
-    said = {(move.pod, move.replacement, move.target) for move in plan.moves}
-    yield Finding(f"{name}: moves match the steps", said == moved, "derived from the steps")
+    reported = {(move.pod, move.replacement, move.target) for move in plan.moves}
+    yield Finding(f"{name}: moves match the steps", reported == moved, "derived from the steps")
     bound = {(pod, node) for pod, node in ends.items() if pod not in origin}
     same = bound == {(item.pod, item.node) for item in plan.bindings}
     yield Finding(f"{name}: bindings match the steps", same, "derived from the steps")
@@ -169,10 +173,10 @@ def _rebalancing(snapshot: Snapshot, told: Rebalance, plan: Rebalancing, name: s
     yield Finding(f"{name}: the moves tier", counts in ([], [len(moved)]), "counted in the steps")
     beyond = [tier.name for tier in plan.tiers if _is_beyond(tier)]
     yield Finding(f"{name}: no value is beyond its bound", not beyond, ", ".join(beyond) or "compared")
-    yield _nobody_moves((each.pod for each in told.unmovable), (pod for pod, _, _ in moved), name)
+    yield _check_staying((each.pod for each in document.unmovable), (pod for pod, _, _ in moved), name)
 
 
-def _nobody_moves(staying: Iterable[str], moved: Iterable[str], name: str = "") -> Finding:
+def _check_staying(staying: Iterable[str], moved: Iterable[str], name: str = "") -> Finding:
     """Check that no pod reported as staying moves."""
     claim = "pods listed as staying do not move"
     both = sorted({*staying} & {*moved})

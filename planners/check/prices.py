@@ -57,9 +57,9 @@ def fault_of_price(snapshot: Snapshot, best: Outcome, forced: Outcome, document:
     tier = document["tier"]
     if first is None or tier is None:
         return "" if first is None and tier is None else "the plans do not differ in that tier first"
-    told = (tier["name"], tier["sense"], tier["best"], tier["with"])
+    reported = (tier["name"], tier["sense"], tier["best"], tier["with"])
     counted = (first[0].name, first[0].sense, first[0].value, first[1].value)
-    return "" if told == counted else f"the first tier that differs is {counted[0]}: {counted[2:]}"
+    return "" if reported == counted else f"the first tier that differs is {counted[0]}: {counted[2:]}"
 
 
 def _evicted(cluster: Cluster, outcome: Outcome) -> list[str]:

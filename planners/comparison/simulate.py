@@ -63,8 +63,8 @@ class OptimalScheduler:
             return
         self._planned = True
         now, every = self._world.clock.now, self._world.pace.optimal
-        nobody = now == self._in_vain and not lengths["active"]  # pods in backoff are not available yet
-        if nobody or (now == self._moment and self._here >= _MOST_ROUNDS):
+        idle = now == self._in_vain and not lengths["active"]  # pods in backoff are not available yet
+        if idle or (now == self._moment and self._here >= _MOST_ROUNDS):
             now += 1  # not at this time again
         self._world.agenda.at(-(-now // every) * every, self._round, LATE)
 

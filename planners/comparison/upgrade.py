@@ -71,11 +71,11 @@ def _pods(before: Plan, after: Plan) -> list[ChangedPod]:
         for pod, (there, then) in fates.items()
         if there != then
     ]
-    told = {item.pod for item in found}
+    reported = {item.pod for item in found}
     found += [
         ChangedPod(pod=pod, before=None, after=None, change="evicted" if pod in going else "spared")
         for pod in sorted(gone ^ going)
-        if pod not in told
+        if pod not in reported
     ]
     return found
 

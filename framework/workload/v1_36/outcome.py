@@ -101,7 +101,7 @@ class TriedCycle(GroupCycle):
         """
         if answer is None:
             return
-        told: dict[FilterResult, str] = {}
+        messages: dict[FilterResult, str] = {}
         cluster, trial = self.variant.cluster, take_off(state, self.info)
         for tried in walk(self.variant, trial, self.info, answer.placement, ledger, post=True):
             complete(framework_for(cluster, tried.cycle.pod), trial, tried.cycle)
@@ -109,9 +109,9 @@ class TriedCycle(GroupCycle):
             if result is None or not refused:
                 yield tried, tried.cycle.message(cluster.n_nodes)
                 continue
-            if result not in told:
-                told[result] = tried.cycle.message(cluster.n_nodes)
-            yield tried, told[result]
+            if result not in messages:
+                messages[result] = tried.cycle.message(cluster.n_nodes)
+            yield tried, messages[result]
 
     def _final(self, tried: Tried) -> tuple[Cycle, str]:
         """Return a member's final outcome, and the group's message if that replaces the member's."""

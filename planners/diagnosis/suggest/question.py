@@ -150,8 +150,8 @@ def question_of(
     """
     plan, cluster = before.plan, before.cluster
     running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
-    standing = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
-    kept = frozenset[str]() if wanted.others_may_wait else standing - subject.keys
+    on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
+    kept = frozenset[str]() if wanted.others_may_wait else on_nodes - subject.keys
     names = tuple(_names(wanted.node_groups))
     asked = Asked(snapshot, subject, wanted.costs, names, movable=running - kept)
     menu = choose(menu_of(asked))
@@ -218,10 +218,10 @@ class Question:
             return False
         phase = f"trying changes for {self.subject.name}: sets of steps"
 
-        def tell(tried: int) -> None:
+        def report_tried(tried: int) -> None:
             watch(phase, tried)
 
-        search = Search(self.asked, self.menu, self.trials, self.seed, self.found, tell)
+        search = Search(self.asked, self.menu, self.trials, self.seed, self.found, report_tried)
         try:
             search.run(self.alternatives)
         except BaseException as error:

@@ -87,10 +87,10 @@ def with_amount(asked: Asked, step: Step, amount: int) -> Step:
     share = (left - overhead) / (wanted - overhead)
     fixed = injected_containers(asked.snapshot, info.pod)
     lift = on_specs(asked.subject.like(info), partial(_lowered, resource, share, fixed))
-    return replace(step, text=_said(resource, wanted, left), lift=lift)
+    return replace(step, text=_describe(resource, wanted, left), lift=lift)
 
 
-def _said(resource: str, before: Fraction, after: Fraction) -> str:
+def _describe(resource: str, before: Fraction, after: Fraction) -> str:
     scale = _UNITS[resource][0]
     old, new = (readable(resource, int(value * scale)) for value in (before, after))
     return f"request {new} {resource} instead of {old}"

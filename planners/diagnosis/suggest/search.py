@@ -55,7 +55,7 @@ class Search:
     seed : int
     found : Found
         Receives each result as soon as it is found.
-    tell : function
+    on_progress : function
         Called with the number of sets tried.
     """
 
@@ -66,14 +66,14 @@ class Search:
         trials: Trials,
         seed: int,
         found: Found,
-        tell: Callable[[int], None],
+        on_progress: Callable[[int], None],
     ) -> None:
         self._found = found
         self._asked = asked
         self._menu = menu
         self._trials = trials
         self._master = Master(menu, seed)
-        self._tell = tell
+        self._on_progress = on_progress
         self._exact = True
 
     def run(self, alternatives: int) -> None:
@@ -85,7 +85,7 @@ class Search:
                 found.complete = self._exact
                 break
             found.tried += 1
-            self._tell(found.tried)
+            self._on_progress(found.tried)
             trial = self._trials.run(steps)
             if trial.outcome is Outcome.HELPS:
                 found.trials.append(self._refined(trial))

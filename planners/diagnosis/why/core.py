@@ -116,27 +116,27 @@ class CoreSearch:
             return self.run(list(self.reasons))
         return self.run([reason for reason in self.reasons if reason in start], known=True)
 
-    def run(self, standing: list[Reason], *, known: bool = False) -> Core:
+    def run(self, active: list[Reason], *, known: bool = False) -> Core:
         """Make a core minimal; `known` means that it is already proven to be a core."""
-        first = tuple(standing)
+        first = tuple(active)
         if not known:
-            standing = self._halve(standing)
+            active = self._halve(active)
         witnesses: dict[int, Witness] = {}
         settled = False
         while not settled:
             settled = True
             witnesses.clear()
-            for reason in tuple(standing):
-                less = [item for item in standing if item is not reason]
+            for reason in tuple(active):
+                less = [item for item in active if item is not reason]
                 witness = self._witness(reason, less)
                 if witness is None:
-                    standing, settled = less, False
+                    active, settled = less, False
                 else:
                     witnesses[id(reason)] = witness
-        answers = tuple(witnesses[id(reason)] for reason in standing)
-        holds = (known and first == tuple(standing)) or self.ask(standing).verdict is Verdict.NO
+        answers = tuple(witnesses[id(reason)] for reason in active)
+        holds = (known and first == tuple(active)) or self.ask(active).verdict is Verdict.NO
         proven = holds and all(witness.answer.verdict is Verdict.YES for witness in answers)
-        return Core(tuple(standing), answers, proven, len(self._known))
+        return Core(tuple(active), answers, proven, len(self._known))
 
     def _witness(self, reason: Reason, less: Sequence[Reason]) -> Witness | None:
         """Return the answer without a reason; None if the reason is redundant, as the rest is a core."""
@@ -148,23 +148,23 @@ class CoreSearch:
             return None
         return Witness(alone, alone=True) if alone.verdict is Verdict.YES else Witness(answer, alone=False)
 
-    def _halve(self, standing: list[Reason]) -> list[Reason]:
+    def _halve(self, active: list[Reason]) -> list[Reason]:
         """Drop many reasons at once if a core remains, since few rules of a round affect one pod."""
-        size = len(standing) // 2
+        size = len(active) // 2
         while size > 1:
-            for first in range(0, len(standing), size):
-                less = standing[:first] + standing[first + size :]
+            for first in range(0, len(active), size):
+                less = active[:first] + active[first + size :]
                 if less and self.ask(less).verdict is Verdict.NO:
-                    standing = less
+                    active = less
                     break
             else:
                 size //= 2
-            size = min(size, len(standing) // 2)
-        return standing
+            size = min(size, len(active) // 2)
+        return active
 
-    def ask(self, standing: Collection[Reason]) -> Answer:
+    def ask(self, active: Collection[Reason]) -> Answer:
         """Decide whether the pods can be placed while only these reasons apply."""
-        kept = frozenset(map(id, standing))
+        kept = frozenset(map(id, active))
         if kept not in self._known:
             gone = [reason for reason in self.reasons if id(reason) not in kept]
             self._known[kept] = placeable(lifted(self._snapshot, gone), self._clock.options(), self._like)

@@ -55,10 +55,10 @@ class Staying:
     count: Ints
 
 
-def staying(subject: Subject, standing: Collection[Reason]) -> Staying:
+def staying(subject: Subject, active: Collection[Reason]) -> Staying:
     """Return the pods that no preemptor of the round may evict while only the given reasons apply."""
     cluster = subject.cluster
-    kinds = {reason.kind for reason in standing}
+    kinds = {reason.kind for reason in active}
     own = set(subject.pods)
     # A pod in question may preempt unless its policy is among the reasons; other pods keep their policy.
     able = [
@@ -67,8 +67,8 @@ def staying(subject: Subject, standing: Collection[Reason]) -> Staying:
         if (info := cluster.pods[i]).preempts or (i in own and "preemptionPolicy" not in kinds)
     ]
     reach = max(able, default=None)
-    guards = {reason.facts["guard"] for reason in standing if reason.kind == "guard"}
-    spent = {reason.object.partition(" ")[2] for reason in standing if reason.kind == "budget"}
+    guards = {reason.facts["guard"] for reason in active if reason.kind == "guard"}
+    spent = {reason.object.partition(" ")[2] for reason in active if reason.kind == "budget"}
     exhausted = [b for b in budgets(cluster) if b.key in spent and b.allowed <= 0]
     kept = []
     for v in cluster.bound:
@@ -107,12 +107,12 @@ def covering(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None
     if len(subject.pods) != 1:
         return None
     bearing = [reason for reason in reasons if reason.kind in BEARING]
-    for standing in ([], bearing):
-        stays = staying(subject, standing)
+    for active in ([], bearing):
+        stays = staying(subject, active)
         masks = [(r, mask) for r in reasons if (mask := rejected(subject, r, stays)) is not None]
         if masks and np.logical_or.reduce([mask for _, mask in masks]).all():
             kept = _fewer(masks)
-            return [reason for reason in reasons if reason in standing or reason in kept]
+            return [reason for reason in reasons if reason in active or reason in kept]
     return None
 
 

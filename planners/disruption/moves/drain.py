@@ -119,7 +119,9 @@ def drain(
         obstacles=decision.obstacles,
         once_open=once_open,
         uncordoned=tuple(map(task.name, sorted(task.shut))) if decision.changes is not None else (),
-        in_name_order=_told(original, named, by_name, [each for each in _staying(original) if each.blocks]),
+        in_name_order=_document(
+            original, named, by_name, [each for each in _staying(original) if each.blocks]
+        ),
         assumptions=tuple(of_drain(snapshot, task, possible=decision.changes is not None)),
         stats=DrainStats(
             wall_seconds=round(waited + monotonic() - start, 3),
@@ -293,7 +295,7 @@ def _staying(task: Task) -> Iterator[Staying]:
             )
 
 
-def _told(
+def _document(
     task: Task, named: in_name_order.InNameOrder, run: in_name_order.NamedRun, blocking: Sequence[Staying]
 ) -> InNameOrder:
     never = {each.node for each in blocking}

@@ -81,13 +81,13 @@ def stages_of(task: Task, changes: Iterable[Change]) -> tuple[Stage, ...]:
     A batch is a longest run of marks and leaves before the next bind. A stage of a rolling drain ends when no
     node is being drained; any other drain is one stage.
     """
-    talk = _Telling(task)
+    talk = _StageBuilder(task)
     for change in changes:
-        talk.hear(change)
+        talk.add(change)
     return talk.stages()
 
 
-class _Telling:
+class _StageBuilder:
     """Collects stages and batches from a sequence of steps."""
 
     def __init__(self, task: Task) -> None:
@@ -103,7 +103,7 @@ class _Telling:
         self._batches: list[list[int]] = []
         self._leaving = False
 
-    def hear(self, change: Change) -> None:
+    def add(self, change: Change) -> None:
         match change:
             case Cordon(node):
                 self._begin(node)

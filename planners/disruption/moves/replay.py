@@ -74,13 +74,13 @@ def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deall
     found: list[Change | Deallocate] = []
     claims = {key: claim for claim, key in enumerate(claim_keys(cluster))}
     for number, step in enumerate(steps):
-        said = step.model_dump()
-        named = said.pop("node", None)
+        fields = step.model_dump()
+        named = fields.pop("node", None)
         pod = cluster.pod_index.get(step.mark or step.leave or step.bind or "")
         node = cluster.node_index.get(step.cordon or step.uncordon or named or "")
-        if len(said) != 1 or (named is not None) != (step.bind is not None):
+        if len(fields) != 1 or (named is not None) != (step.bind is not None):
             raise ReplayFailure(f"the moves fail their replay: step {number} must specify exactly one action")
-        match next(iter(said)):
+        match next(iter(fields)):
             case "mark" if pod is not None:
                 found.append(Mark(pod))
             case "leave" if pod is not None:
@@ -255,5 +255,5 @@ class _Run:
             return f"{pods[old].key} is evicted but never rescheduled"
         back = {i: int(n) for i in self._moving.original if (n := self.state.node_of[i]) >= 0}
         gone = {self._moving.original[i] for i in back}
-        stands = back | {i: int(self.state.node_of[i]) for i in self._came}
-        return next(faults_of_groups(self._cluster, stands, gone), "")
+        placed = back | {i: int(self.state.node_of[i]) for i in self._came}
+        return next(faults_of_groups(self._cluster, placed, gone), "")
