@@ -2,12 +2,10 @@
 
 import gzip
 import json
-import os
-from pathlib import Path
 
 import pytest
 import yaml
-from support.paths import DATA
+from support.paths import DATA, EXTERNAL_DATA
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.node_groups.bundled import NAMES
@@ -16,7 +14,7 @@ from kubestow.instances.node_groups.templates import load_templates
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.purchases import in_millionths, money
 
-KARPENTER = os.environ.get("KARPENTER_INSTANCE_TYPES", "")
+KARPENTER = EXTERNAL_DATA / "karpenter" / "instance_types.json.gz"
 TEMPLATE = {"allocatable": {"cpu": "4"}}
 SLICE = {
     "apiVersion": "resource.k8s.io/v1",
@@ -70,9 +68,9 @@ def test_karpenters_catalogue_has_an_offer_for_each_offering_that_is_available()
     assert labels["karpenter.sh/capacity-type"] == "spot"
 
 
-@pytest.mark.skipif(not KARPENTER, reason="KARPENTER_INSTANCE_TYPES names no catalogue of Karpenter's own")
+@pytest.mark.skipif(not KARPENTER.exists(), reason="KUBESTOW_DATA has no karpenter/instance_types.json.gz")
 def test_karpenters_own_catalogue_is_read():
-    types = json.loads(gzip.decompress(Path(KARPENTER).read_bytes()))
+    types = json.loads(gzip.decompress(KARPENTER.read_bytes()))
     available = sum(offering["Available"] for item in types for offering in item["offerings"])
     assert len(load_catalogue([KARPENTER]).offers) == available
 
