@@ -1,7 +1,6 @@
-"""The entry: what a process runs first, so that a signal while kubestow is being imported is one line.
+"""Process entry points, which turn a signal during imports into a one-line message.
 
-Nothing is imported here but what Python has already loaded. From the first command on, `commands/group` turns
-signals into exit codes.
+This module imports almost nothing. Once a command runs, `commands.group` handles signals.
 """
 
 from __future__ import annotations
@@ -42,8 +41,8 @@ def complete_plugin() -> None:
 
 
 def _listen() -> None:
-    """Let Ctrl-C and SIGTERM end the process at once: nothing is there yet that would have to be put away."""
-    # A shell starts what runs in its background with Ctrl-C ignored, and that stays.
+    """Exit immediately on Ctrl-C or SIGTERM; there is nothing to clean up yet."""
+    # Background jobs of a shell ignore SIGINT; keep that.
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, _stop)
     if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
@@ -55,7 +54,7 @@ def _run(command: Callable[[], object]) -> None:
         if signal.getsignal(signal.SIGINT) is _stop:
             signal.signal(signal.SIGINT, signal.default_int_handler)
         command()
-    except KeyboardInterrupt:  # before the command listened
+    except KeyboardInterrupt:  # before the command installed its handlers
         _stop()
 
 

@@ -18,7 +18,7 @@ class Shown(ABC):
 
     @abstractmethod
     def report(self) -> RenderableType:
-        """Return the report of the command that prints the same."""
+        """Return the report of the corresponding command."""
 
     @property
     @abstractmethod
@@ -42,11 +42,11 @@ class Shown(ABC):
         return file.getvalue().rstrip("\n")
 
     def __repr__(self) -> str:
-        """Return the report as plain text, which is what an interactive session shows."""
+        """Return the report as plain text, for interactive sessions."""
         return str(self)
 
     def _repr_html_(self) -> str:
-        """Return the report as HTML; names are text in it, whatever they hold."""
+        """Return the report as HTML, with all names escaped."""
         from ..reports.page import Layout, Page
 
         page = Page(Layout(), file=io.StringIO(), width=_WIDTH, record=True, highlight=False)

@@ -93,9 +93,9 @@ def _notes_of(scenario: Scenario) -> list[str]:
     snapshot = scenario.snapshot
     puts = (event.action for event in scenario.events if isinstance(event.action, Put))
     coming = {item.kind for put in puts for item in put.objects}
-    without = {*coming, *OWNERS, "Workload"}  # without one a group of v1alpha1 is refused all the same
+    without = {*coming, *OWNERS, "Workload"}  # a v1alpha1 group without one is refused anyway
     if coming & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
-        without |= {"PodGroup", "CompositePodGroup"}  # they may be made on the way
+        without |= {"PodGroup", "CompositePodGroup"}  # controllers may create them during the run
     missing = [*missing_kinds(snapshot, without), *missing_owners(snapshot, coming)]
     return [*snapshot.notes, *missing, *filter(None, [snapshot.release_note])]
 

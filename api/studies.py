@@ -57,7 +57,7 @@ class Study:
         self.scheduler = None if scheduler is None else ExternalScheduler.of(scheduler, scheduler_timeout)
 
     def __repr__(self) -> str:
-        """Return a line: how many instances, and how they are solved."""
+        """Summarise the instance count and the options."""
         from ..reports.words import count
 
         chosen = self.options
@@ -67,7 +67,7 @@ class Study:
         )
 
     def run(self, watch: Callable[[StudiedInstance], None] = lambda row: None) -> Studied:
-        """Solve them all; an instance that cannot be read or solved is a row with its error.
+        """Solve all instances; one that cannot be loaded or solved gets an error row.
 
         Parameters
         ----------
@@ -86,7 +86,7 @@ class Study:
 
     @staticmethod
     def load(folder: str | Path) -> StudiedFolder:
-        """Load what `kubestow study STUDY.yaml --into DIR` has written into a folder so far.
+        """Load the runs that `kubestow study STUDY.yaml --into DIR` has finished so far.
 
         Raises
         ------

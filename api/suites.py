@@ -28,7 +28,7 @@ _VERSION: Final = versions()["kubestow"]
 
 @dataclass(frozen=True)
 class JudgedSuite:
-    """A suite, what was known of it, what was found, and what came of that."""
+    """A suite with its best-known values, new results and verdicts."""
 
     suite: Suite
     known: Mapping[str, KnownInstance]
@@ -38,7 +38,7 @@ class JudgedSuite:
 
     @property
     def unsolved(self) -> str:
-        """The rounds that could not be solved, in words; empty where there is none."""
+        """A description of the unsolved rounds; empty if there are none."""
         names = [item.instance for item in self.regression.instances if item.state in ("failed", "missing")]
         return ", ".join(names)
 
@@ -116,7 +116,7 @@ def solved_suite(
     scheduler: ExternalScheduler | None = None,
     progress: Observer = SILENT,
 ) -> JudgedSuite:
-    """Solve a suite and judge it; each round is told when it is done."""
+    """Solve and judge a suite, announcing each finished round."""
     options = SolveOptions(
         time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
     )
@@ -138,14 +138,14 @@ def solved_suite(
 
 
 def known_after(judged: JudgedSuite, *, accept_worse: bool) -> dict[str, KnownInstance]:
-    """Return what is known of a suite now."""
+    """Return the updated best-known values."""
     return best_known(
         judged.solved, judged.regression.instances, judged.known, _VERSION, accept_worse=accept_worse
     )
 
 
 def write(path: str, text: str) -> None:
-    """Write a file of a suite, whole or not at all."""
+    """Write a suite file atomically."""
     with output_file(path) as file:
         file.write(text)
 

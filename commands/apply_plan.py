@@ -1,4 +1,4 @@
-"""The command that says what a plan means for an API server: `kubestow apply-plan`."""
+"""`kubestow apply-plan`."""
 
 from __future__ import annotations
 

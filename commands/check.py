@@ -1,4 +1,4 @@
-"""`kubestow check`: what an earlier answer claims, against the input and without the model that made it."""
+"""`kubestow check`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _ORDER: Final = "`kubestow check FILE [INSTANCE]` takes the result first, then i
 
 
 class _Document(click.Path):
-    """The path of an earlier answer; a fault says which argument that is."""
+    """The path of a saved result. Errors explain the order of the arguments."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the path as it was given."""

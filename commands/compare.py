@@ -1,4 +1,4 @@
-"""The command for both schedulers beside each other: `kubestow compare`."""
+"""`kubestow compare`."""
 
 from __future__ import annotations
 

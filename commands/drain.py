@@ -1,4 +1,4 @@
-"""In which order nodes are emptied: `kubestow drain`."""
+"""`kubestow drain`."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def drain(
 
 
 def _is_instance(words: tuple[str, ...]) -> bool:
-    """Whether the first word, as a plugin of kubectl takes it, is an INSTANCE and no node of the cluster."""
+    """Whether the kubectl plugin's first argument is an INSTANCE rather than a node name."""
     from pathlib import Path
 
     from ..instances import catalogue

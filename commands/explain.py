@@ -1,4 +1,4 @@
-"""The command that says why a pod goes where it goes, or nowhere: `kubestow explain`."""
+"""`kubestow explain`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command that watches a cluster for Prometheus: `kubestow exporter`."""
+"""`kubestow exporter`."""
 
 from __future__ import annotations
 

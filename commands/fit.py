@@ -1,4 +1,4 @@
-"""How many copies of a pod or gang a cluster takes: `kubestow fit`."""
+"""`kubestow fit`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command that makes rounds: `kubestow generate`."""
+"""`kubestow generate`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 _FORMS: Final = ("yaml", "json")
 _FORMATS: Final = (*_FORMS, "table", "wide")
-"""What -o takes in commands that print."""
+"""Values that -o takes as a format in other commands."""
 
 _OF_A_ROUND: Final = {
     "seed": "--seed",
@@ -27,7 +27,7 @@ _OF_A_ROUND: Final = {
     "form": "--format",
     "force": "--force",
 }
-"""Parameters that say something of a round, and how they are spelled."""
+"""Options that require a FAMILY, with their flags."""
 
 
 def complete_family(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -42,12 +42,12 @@ def complete_family(ctx: click.Context, param: click.Parameter, incomplete: str)
 
 
 def complete_knob(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Offer the knobs of the family that is named already."""
+    """Complete the parameters of the chosen family."""
     from click.shell_completion import CompletionItem
 
     from ..instances.generators.registry import FAMILIES
 
-    # an option without its value ends click's parsing before FAMILY has its place
+    # An option without a value stops click's parser before it assigns FAMILY.
     named = ctx.params.get("family") or next(iter(ctx.args), "")
     family = FAMILIES.get(named)
     knobs = family.knobs if family else ()

@@ -1,6 +1,6 @@
-"""The one place where errors become exit codes, and where the outside world tells a command to stop.
+"""Convert errors and signals to exit codes.
 
-A fault is one line on stderr, whether a command finds it or click while it parses the arguments.
+Every user error, including click's usage errors, is one line on stderr.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Cli(CommandGroup):
         standalone_mode: bool = True,
         **extra: Any,
     ) -> Any:
-        """Run a command line and leave with its exit code."""
+        """Run a command line and exit with its code."""
         if not standalone_mode:
             return super().main(args, prog_name, complete_var, standalone_mode=False, **extra)
         if sys.stderr is None:
@@ -90,7 +90,7 @@ class Cli(CommandGroup):
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
     ) -> click.Context:
-        """Read the words before the command; help and version are written here."""
+        """Parse the global options, including --help and --version."""
         with _exit_codes():
             return super().make_context(info_name, args, parent, **extra)
 
@@ -107,7 +107,7 @@ class Cli(CommandGroup):
 
 @contextmanager
 def _exit_codes() -> Iterator[None]:
-    """Turn each error into an exit code: what a user can cause is one line, everything else is a bug."""
+    """Convert exceptions to exit codes. User errors print one line; anything else is a bug."""
     try:
         yield
     except (click.exceptions.Exit, click.ClickException):
@@ -129,7 +129,7 @@ def _exit_codes() -> Iterator[None]:
 
 @contextmanager
 def before_a_plan() -> Iterator[None]:
-    """Tell of a Ctrl-C that there was no plan yet when it came, or none that was replayed."""
+    """Report an interrupt that arrives before there is a replayed plan."""
     from ..models.errors import Unreplayed, is_interrupt
 
     try:
@@ -146,7 +146,7 @@ def before_a_plan() -> Iterator[None]:
 
 @contextmanager
 def serving() -> Iterator[None]:
-    """Let SIGTERM end a server with exit code 0, as that is how one is stopped; Ctrl-C ends it with 130."""
+    """Stop a server with exit code 0 on SIGTERM, and 130 on Ctrl-C."""
     from ..models.errors import is_interrupt
 
     asked = False
@@ -172,14 +172,14 @@ def serving() -> Iterator[None]:
 
 
 def leave(code: int, words: str) -> NoReturn:
-    """End a command whose answer is written, with words on stderr and an exit code."""
+    """Flush the result, write a message to stderr and exit."""
     sys.stdout.flush()
     complain(words)
     sys.exit(code)
 
 
 def leave_early() -> NoReturn:
-    """End a command that was interrupted and has printed the best plan that it had."""
+    """Exit after an interrupted command has printed its best plan."""
     leave(INTERRUPTED, "interrupted; this was the best plan so far")
 
 
@@ -205,8 +205,7 @@ def _failed(error: Exception) -> int:
 def _whole(stream: TextIO) -> TextIO:
     """Return a stream that writes everything or fails.
 
-    Under PYTHONUNBUFFERED text goes to the file without a buffer, and Python does not look at how much of it
-    the system took.
+    With PYTHONUNBUFFERED, Python ignores short writes to the raw file.
     """
     raw = getattr(stream, "buffer", None)
     if not isinstance(raw, RawIOBase):
@@ -217,7 +216,7 @@ def _whole(stream: TextIO) -> TextIO:
 
 
 def complain(words: str) -> None:
-    """Write a line to stderr, if anything takes it: the answer does not depend on that."""
+    """Write a line to stderr, ignoring write errors."""
     from ..reports.words import shown
 
     try:
@@ -227,14 +226,14 @@ def complain(words: str) -> None:
 
 
 def _line(error: click.ClickException) -> str:
-    """Return what click complains of in one line, and where its help is."""
+    """Return click's error on one line, with a pointer to --help."""
     words = " ".join(error.format_message().split())
     ctx = error.ctx if isinstance(error, click.UsageError) else None
     return words if ctx is None else f"{words.rstrip('.')} (try '{ctx.command_path} --help')"
 
 
 def _drop(stream: TextIO) -> None:
-    """Forget what is still buffered: it would fail once more when Python flushes it on its way out."""
+    """Discard buffered output, which would fail again when Python flushes it at exit."""
     with suppress(UnsupportedOperation):  # a stream in memory
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
@@ -250,7 +249,7 @@ def _dump(document: Mapping[str, Any]) -> str:
 
 @contextmanager
 def _terminated_like_interrupted() -> Iterator[None]:
-    """Make SIGTERM (`timeout`, a pod that is shut down) end a command as Ctrl-C does, with its best plan."""
+    """Handle SIGTERM like Ctrl-C, so that the best plan is still printed."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -263,10 +262,9 @@ def _terminated_like_interrupted() -> Iterator[None]:
 
 
 def _end_undisturbed() -> None:
-    """Let signals change nothing more: the answer and the words are out, and the exit code is known.
+    """Ignore signals once the output is written and the exit code is known.
 
-    While Python ends, Ctrl-C would kill it by the signal or leave a traceback of what was being taken down,
-    and SIGTERM would kill it.
+    A signal during interpreter shutdown would change the exit code or print a traceback.
     """
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
@@ -274,7 +272,7 @@ def _end_undisturbed() -> None:
 
 def _interrupt(number: int, frame: FrameType | None) -> None:
     stop = signal.getsignal(signal.SIGINT)
-    # A shell starts what runs in its background with Ctrl-C ignored; what asks to end is not.
+    # Background jobs of a shell ignore SIGINT, but must still stop on SIGTERM.
     if callable(stop):
         stop(number, frame)
     else:

@@ -1,4 +1,4 @@
-"""How a command's help is laid out: its own options first, then those that all commands share."""
+"""Help layout: a command's own options first, then the shared output options."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class SharedOption(click.Option):
-    """An option about what is printed; help lists these below the command's own."""
+    """An output option, listed below the command's own."""
 
 
 shared_option: Final = partial(click.option, cls=SharedOption)
@@ -23,7 +23,7 @@ shared_option: Final = partial(click.option, cls=SharedOption)
 
 @contextmanager
 def named(ctx: click.Context) -> Iterator[None]:
-    """Let bad usage know which command it is about: click's parser forgets it for some of its complaints."""
+    """Attach the command to usage errors, which click's parser sometimes omits."""
     try:
         yield
     except click.UsageError as error:
@@ -32,7 +32,7 @@ def named(ctx: click.Context) -> Iterator[None]:
 
 
 def format_examples(epilog: str | None, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-    """Write the examples below a help, as one calls them."""
+    """Write the examples, adapted to the kubectl plugin if needed."""
     if epilog:
         formatter.write_paragraph()
         formatter.write_text(as_plugin(epilog) if is_plugin(ctx) else epilog)
@@ -46,7 +46,7 @@ class Command(click.Command):
         format_examples(self.epilog, ctx, formatter)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read the words after the command; what is wrong with them names the command."""
+        """Parse the arguments; errors name the command."""
         with named(ctx):
             return super().parse_args(ctx, args)
 
@@ -70,7 +70,7 @@ class CommandGroup(click.Group):
     command_class = Command
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read the words before the command; without any, the help is the answer."""
+        """Parse the global options, or print the help if there are no arguments."""
         if not args and not ctx.resilient_parsing:
             click.echo(ctx.get_help())
             ctx.exit()

@@ -1,4 +1,4 @@
-"""What the commands share: how an instance is read and how a round is searched, as options and as values."""
+"""Input and search options that commands share."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def complete_instance(ctx: click.Context, param: click.Parameter, incomplete: st
 
 
 def complete_waiting_pod(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Offer instances for the first word, and for the second one the pods that wait in that instance."""
+    """Complete an instance as the first argument, and its pending pods as the second."""
     from click.shell_completion import CompletionItem
 
     from ..instances import catalogue
@@ -56,7 +56,7 @@ def complete_waiting_pod(ctx: click.Context, param: click.Parameter, incomplete:
         return [] if words else complete_instance(ctx, param, incomplete)
     try:
         pods = load_snapshot(catalogue.locate(words[0])).pods
-    except KubestowError:  # it is told when the command runs
+    except KubestowError:  # reported when the command runs
         return []
     waiting = [pod for pod in pods if not pod.spec.node_name and not pod.is_terminal]
     namespace = ctx.params.get("namespace")
@@ -70,7 +70,7 @@ def complete_waiting_pod(ctx: click.Context, param: click.Parameter, incomplete:
 def complete_kube_version(
     ctx: click.Context, param: click.Parameter, incomplete: str
 ) -> list[CompletionItem]:
-    """Offer the releases that are known; `--against` takes another one than `--kube-version`."""
+    """Complete the supported releases; `--against` omits that of `--kube-version`."""
     from click.shell_completion import CompletionItem
 
     from ..models.kubernetes.kube_version import KubeVersion
@@ -87,13 +87,13 @@ def stdin_once(ctx: click.Context, param: click.Parameter, value: tuple[str, ...
 
 
 def refuse_twice(paths: Sequence[str], ctx: click.Context | None = None) -> None:
-    """Refuse paths of which two are standard input: the second time it is empty."""
+    """Refuse paths that name standard input more than once."""
     if paths.count("-") > 1:
         raise click.UsageError("standard input (-) can be read only once", ctx)
 
 
 def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> datetime | None:
-    """Read ``--now``: a time as Kubernetes writes it."""
+    """Parse ``--now`` as an RFC 3339 time."""
     from datetime import UTC, datetime
 
     if value is None:
@@ -106,7 +106,7 @@ def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> 
 
 
 def parse_kube_version(ctx: click.Context, param: click.Parameter, value: str | None) -> KubeVersion | None:
-    """Read a release as ``--kube-version`` and ``--against`` name it."""
+    """Parse the release of ``--kube-version`` or ``--against``."""
     from ..models.kubernetes.kube_version import KubeVersion
 
     return None if value is None else KubeVersion.parse(value, option=param.opts[0])
@@ -173,7 +173,7 @@ input_options = options(
 
 
 def parse_pods(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> tuple[PodSelector, ...]:
-    """Read pods by namespace and labels, as ``--never-evict`` has them."""
+    """Parse ``[NAMESPACE:]SELECTOR`` values."""
     from ..models.eviction_limits import PodSelector
 
     try:
@@ -265,9 +265,9 @@ several_instances = click.argument(
 
 
 def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list[str]:
-    """Return the names of the rounds that the arguments stand for: one each, or one for openb's two files.
+    """Return one instance name per argument, or one for openb's two files.
 
-    Without arguments it is the first bundled instance; a live cluster has its name from kubectl.
+    The default is the first bundled instance.
     """
     if wants_live(arguments, choices):
         return ["live"]
@@ -372,7 +372,7 @@ def operation(
 
 
 def tell_read(snapshot: Snapshot) -> None:
-    """Write to stderr what was read, where that is wanted."""
+    """With --verbose, log the object counts of the input."""
     if is_verbose():
         from ..reports.narration import what_was_read
 
@@ -380,7 +380,7 @@ def tell_read(snapshot: Snapshot) -> None:
 
 
 def tell(name: str, notes: Iterable[str]) -> None:
-    """Write notes to stderr. That of the default release waits for an answer: errors stay one line."""
+    """Write notes to stderr. The default-release note is deferred, so that errors stay one line."""
     from ..models.kubernetes.kube_version import DEFAULT_RELEASE_NOTE
 
     for words in notes:

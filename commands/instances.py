@@ -1,4 +1,4 @@
-"""The command about what is bundled: `kubestow instances`."""
+"""`kubestow instances`."""
 
 from __future__ import annotations
 

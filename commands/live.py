@@ -1,4 +1,4 @@
-"""What the commands share that read a live cluster: which one, as options and as values."""
+"""Options that select a live cluster."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ live_options = options(
 
 
 def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
-    """Whether a command is to work on the live cluster: as a plugin of kubectl it does unless told otherwise.
+    """Whether to read the live cluster, which is the kubectl plugin's default.
 
     Raises
     ------
@@ -49,14 +49,14 @@ def wants_live(arguments: Sequence[str], choices: Mapping[str, Any]) -> bool:
 
 
 def refuse_stray(choices: Mapping[str, Any]) -> None:
-    """Refuse options that say which cluster, where it is not read."""
+    """Refuse --context and --kubeconfig without --live."""
     for name in ("context", "kubeconfig"):
         if choices[name] and not choices["live"]:
             raise click.UsageError(f"--{name} requires --live")
 
 
 def target_of(choices: Mapping[str, Any]) -> Target:
-    """Read which cluster is meant."""
+    """Return the selected context and kubeconfig."""
     from ..instances.live.cluster import Target
 
     return Target(choices["context"] or "", choices["kubeconfig"] or "")

@@ -1,4 +1,4 @@
-"""The options that say which running pods may be moved, and their reading."""
+"""Options that select the movable pods."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ move_options = options(
 
 
 def moves_of(choices: dict[str, Any]) -> MoveOptions:
-    """Read which pods may move."""
+    """Return the move options."""
     from ..models.moves import MoveOptions
 
     names = ("delete_emptydir_data", "ignore_host_path", "ignore_annotations", "never_move")

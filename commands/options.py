@@ -1,4 +1,4 @@
-"""Options put together, and whether one was given."""
+"""Option types and helpers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ F = TypeVar("F", bound="Callable[..., Any]")
 
 
 class FiniteRange(click.FloatRange):
-    """A number within a range. NaN is in none and `inf` is no limit: neither would ever be exceeded."""
+    """A finite number within a range. NaN and infinity would disable a limit."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the number, or refuse it in one line."""
@@ -46,7 +46,7 @@ class Duration(click.types.FloatParamType):
 
 
 def options(*decorators: Callable[[F], F]) -> Callable[[F], F]:
-    """Make one decorator of several, applied as if they stood under each other."""
+    """Combine decorators, listed from outermost to innermost."""
 
     def apply(function: F) -> F:
         for decorator in reversed(decorators):

@@ -1,4 +1,4 @@
-"""kubestow as a plugin of kubectl: what it is called there, and how kubectl asks for completion.
+"""The kubectl plugin's name and completion.
 
 Source: kubectl's documentation of plugins; `kubectl_complete-NAME` answers as cobra's `__complete` does.
 """
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 PLUGIN: Final = "kubectl kubestow"
-"""What kubestow is called as a plugin: there a command without INSTANCE works on the cluster."""
+"""The program name of the plugin, whose commands default to the live cluster."""
 
 _CALL: Final = re.compile(r"(^  |\| )kubestow ", re.MULTILINE)
 _ANYTHING: Final = ":0"
@@ -28,12 +28,12 @@ def is_plugin(ctx: click.Context | None = None) -> bool:
 
 
 def as_plugin(examples: str) -> str:
-    """Return the examples of a help text as one calls the plugin."""
+    """Rewrite help examples to call the plugin."""
     return _CALL.sub(rf"\g<1>{PLUGIN} ", examples)
 
 
 def completions(cli: click.Command, words: Sequence[str]) -> Iterator[str]:
-    """Yield the lines that kubectl's completion reads, for the words behind `kubectl kubestow`.
+    """Yield completions in kubectl's format for the arguments after `kubectl kubestow`.
 
     The last word is the one to complete. The last line says whether files are offered as well.
     """

@@ -1,6 +1,6 @@
-"""What is printed: the options that every command with tables has, and the one place that writes an answer.
+"""Output options, and the code that writes results.
 
-The document of a command is always whole; what is filtered, grouped and widened are tables and names.
+Filters, grouping and wide columns apply to tables and names. Documents are always complete.
 """
 
 from __future__ import annotations
@@ -43,20 +43,20 @@ _WORDS: Final = {
 
 @dataclass(frozen=True, kw_only=True)
 class Printing:
-    """How an answer is printed.
+    """The output settings of a command.
 
     Attributes
     ----------
     output : str
         table, wide, name, or the format of a document.
     every_row : bool
-        Whether tables and lists in them are whole, however long.
+        Whether to show every row and list item.
     headers : bool
         Whether tables have titles and headings.
     namespace : str or None
-        The only one whose pods have rows.
+        Show only pods of this namespace.
     selector : CompiledSelector or None
-        What labels of pods with rows satisfy.
+        Show only pods that match.
     """
 
     output: str
@@ -71,7 +71,7 @@ class Printing:
         return self.every_row or self.output == "wide"
 
     def view(self, name: str, pods: Iterable[Pod], nodes: Iterable[Node] = ()) -> View:
-        """Return which pods of an input have rows, and what stands beside their names."""
+        """Return the row filter and extra columns for these pods and nodes."""
         from ..reports.view import View
 
         view = View(
@@ -114,7 +114,7 @@ class Printing:
         compact: bool = False,
         several: bool = False,
     ) -> None:
-        """Write one answer to stdout: a document for programs, the report for people, or names.
+        """Write a result to stdout as a document, a report or names.
 
         Parameters
         ----------
@@ -153,14 +153,14 @@ class Printing:
 
 
 def check_second_output(option: str, path: str, output: str) -> None:
-    """Refuse a file beside the answer that could not be written, before the answer is worked out.
+    """Check that an additional output file is writable before solving.
 
     Raises
     ------
     KubestowError
-        Where the file cannot be written.
+        If the file cannot be written.
     UsageError
-        Where it is standard output, which has a document or names already.
+        If it is standard output, which already receives a document or names.
     """
     from ..reports.output_file import STANDARD_OUTPUT, require_writable
 
@@ -183,25 +183,25 @@ def save_changes(path: str, changes: Mapping[str, Any] | None, otherwise: str = 
 
 
 def pod_names(keys: Iterable[str]) -> list[str]:
-    """Return pods as kubectl's `-o name` has them: `pod/NAME`, without the namespace."""
+    """Format pod keys as `pod/NAME`, like kubectl's `-o name`."""
     return [f"pod/{key.partition('/')[2]}" for key in dict.fromkeys(keys)]
 
 
 def printing(
     *formats: str, names: str = "", pods: bool = False, namespace: str = ""
 ) -> Callable[[F], Callable[..., Any]]:
-    """Make a decorator that gives a command its options of printing, as one argument `printing`.
+    """Return a decorator that adds the output options and passes them as `printing`.
 
     Parameters
     ----------
     formats : str
-        What `-o` offers beside `table`.
+        The choices of `-o` besides `table`.
     names : str
-        What `-o name` lists.
+        A description of the objects that `-o name` lists.
     pods : bool
         Whether rows are pods, which `-n` and `-l` filter.
     namespace : str
-        What `-n` does in a command whose rows are no pods; without it there is none.
+        The help of `-n` if rows are not pods. Empty omits the option.
     """
 
     def decorate(function: F) -> Callable[..., Any]:

@@ -1,4 +1,4 @@
-"""Which nodes to buy: `kubestow provision`."""
+"""`kubestow provision`."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ def provision(
 
 
 def _moves(choices: dict[str, Any], *, consolidate: bool) -> MoveOptions:
-    """Read who may move; that is asked with --consolidate only."""
+    """Return the move options, which require --consolidate."""
     from ..models.moves import MoveOptions
 
     moves = moves_of(choices)

@@ -1,4 +1,4 @@
-"""Few moves of running pods for much gain, with proof: `kubestow rebalance`."""
+"""`kubestow rebalance`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rounds beside the best that is known of them: `kubestow regress init`, `run` and `check`."""
+"""`kubestow regress init`, `run` and `check`."""
 
 from __future__ import annotations
 
@@ -176,7 +176,7 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
 
 
 def _print(result: Regression, printing: Printing) -> None:
-    """Print what was found; an interrupted suite is printed as far as it was solved, and ends the command."""
+    """Print the result, and exit if the suite was interrupted."""
     from ..reports.regress import regress_report
 
     wide = printing.output == "wide"

@@ -1,4 +1,4 @@
-"""The command for reports that people look at: `kubestow report`."""
+"""`kubestow report`."""
 
 from __future__ import annotations
 
@@ -150,7 +150,7 @@ def _snapshot(rounds: Rounds | Planned, named: Sequence[str], choices: Mapping[s
 
 
 def _what_is_missing(name: str) -> str:
-    """Return a note on a document whose instance is not here."""
+    """Return the note for a result whose instance is unavailable."""
     adds = "adds capacities, constraints and budgets"
     if name == "live" or name.startswith("live:"):
         return (
@@ -161,7 +161,7 @@ def _what_is_missing(name: str) -> str:
 
 
 def _recorded(name: str, choices: Mapping[str, Any]) -> list[str]:
-    """Return what stands for the instance that a document names; nothing where it is not here."""
+    """Return the arguments that load a result's instance, or none if it is unavailable."""
     from ..instances import catalogue
 
     words = name.split(" ") if choices["input_format"] == OPENB else [name]

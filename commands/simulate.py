@@ -1,4 +1,4 @@
-"""The command for simulations through time: `kubestow simulate`."""
+"""`kubestow simulate`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command that writes what plays a part of a live cluster, or of a file: `kubestow snapshot`."""
+"""`kubestow snapshot`."""
 
 from __future__ import annotations
 

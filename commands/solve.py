@@ -1,4 +1,4 @@
-"""The command for a round: `kubestow solve`."""
+"""`kubestow solve`."""
 
 from __future__ import annotations
 

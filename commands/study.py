@@ -1,4 +1,4 @@
-"""The command for studies of many instances: `kubestow study`."""
+"""`kubestow study`."""
 
 from __future__ import annotations
 
@@ -108,12 +108,12 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
 def _loaded(
     instances: Sequence[str], choices: Mapping[str, Any], interrupted: Callable[[], bool]
 ) -> list[Cluster | StudiedInstance]:
-    """Read the instances; what cannot be read has its row already.
+    """Load the instances; one that fails to load becomes an error row.
 
     Raises
     ------
     KubestowError
-        Where not a single one can be read.
+        If none can be loaded.
     """
     from ..models.errors import KubestowError
     from ..models.results.study import StudiedInstance
@@ -160,12 +160,12 @@ def _write(result: Study, printing: Printing) -> None:
 
 @contextmanager
 def _interrupts_noted() -> Iterator[Callable[[], bool]]:
-    """Let Ctrl-C tear nothing apart: it is noted, and what runs looks at it where it can stop.
+    """Record Ctrl-C in a flag, which the study polls at safe points.
 
     Yields
     ------
     callable
-        Whether it came.
+        Whether Ctrl-C was pressed.
     """
     came = False
 

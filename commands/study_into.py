@@ -1,4 +1,4 @@
-"""`kubestow study STUDY.yaml --into DIR`: a study file is run into a folder."""
+"""`kubestow study STUDY.yaml --into DIR`."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ into_options = options(
 def study_into(
     files: Sequence[str], printing: Printing, choices: dict[str, Any], interrupted: Callable[[], bool]
 ) -> None:
-    """Run a study file into a folder, and leave with the exit code."""
+    """Run a study file into a folder; exit with an error code if runs remain or failed."""
     from ..api.studies import run_into
     from ..reports.study_folder import session_report
 
@@ -63,7 +63,7 @@ def study_into(
 
 
 def refuse_stray_options() -> None:
-    """Refuse options that go with --into where there is none."""
+    """Refuse options that require --into."""
     for name in ("rows", "resume", "retry_errors"):
         if given(name):
             raise click.UsageError(f"--{name.replace('_', '-')} requires --into")

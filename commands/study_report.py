@@ -1,4 +1,4 @@
-"""The command for what a paper prints of a study: `kubestow study-report`."""
+"""`kubestow study-report`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command that finds the least change that would help: `kubestow suggest`."""
+"""`kubestow suggest`."""
 
 from __future__ import annotations
 
@@ -123,7 +123,7 @@ def suggest(
 def _split(
     words: tuple[str, ...], all_pending: bool, choices: dict[str, Any]
 ) -> tuple[tuple[str, ...], str | None]:
-    """Tell the input from the pod: the last word is the pod, unless all are asked about."""
+    """Split the arguments into the input and the pod, which is absent with --all-pending."""
     instances, name = (words, None) if all_pending else (words[:-1], words[-1] if words else None)
     inputs = instance_names(instances, choices) if instances or wants_live(instances, choices) else ()
     if (name is None) is not all_pending or len(inputs) != 1:

@@ -1,4 +1,4 @@
-"""The command that shows the baseline's cycles: `kubestow trace`."""
+"""`kubestow trace`."""
 
 from __future__ import annotations
 

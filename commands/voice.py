@@ -1,4 +1,4 @@
-"""How much a command says on stderr beside its answer: nothing, notes and progress, or what it is doing."""
+"""Notes, progress and verbose logging on stderr."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound="Callable[..., Any]")
 
 PATIENCE: Final = 1.0
-"""Seconds that a command may take without a word."""
+"""Seconds before a delayed status line appears."""
 
 _QUIET: Final = "kubestow.quiet"
 _VERBOSE: Final = "kubestow.verbose"
@@ -36,7 +36,7 @@ def _note_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
 
 
 def voice_options(function: F) -> F:
-    """Give a command `-q` and `-v`; what they say is asked of this module, not of the command."""
+    """Add `-q` and `-v`, whose values `is_quiet` and `is_verbose` return."""
     decorators = (
         shared_option(
             "-q",
@@ -61,12 +61,12 @@ def voice_options(function: F) -> F:
 
 
 def is_quiet() -> bool:
-    """Whether progress and notes are left out."""
+    """Whether --quiet was given."""
     return _said(_QUIET)
 
 
 def is_verbose() -> bool:
-    """Whether what is done is told."""
+    """Whether --verbose was given."""
     return _said(_VERBOSE)
 
 
@@ -82,25 +82,25 @@ def note_with_answer(words: str) -> None:
 
 
 def flush_notes() -> None:
-    """Write the notes that waited for an answer."""
+    """Write the deferred notes."""
     if ctx := click.get_current_context(silent=True):
         for words in ctx.meta.pop("kubestow.notes", ()):
             note(words)
 
 
 def note(words: str) -> None:
-    """Write a note to stderr, unless notes are not wanted."""
+    """Write a note to stderr, unless --quiet was given."""
     news(f"note: {words}")
 
 
 def news(words: str) -> None:
-    """Write how far a command is to stderr, unless that is not wanted."""
+    """Write a status line to stderr, unless --quiet was given."""
     if not is_quiet():
         complain(words)
 
 
 def tell_solved(plan: Plan) -> None:
-    """With --verbose, say what was solved and how."""
+    """With --verbose, log the model size and the replay."""
     if is_verbose():
         from ..reports.narration import what_was_solved
 
@@ -109,15 +109,15 @@ def tell_solved(plan: Plan) -> None:
 
 @contextmanager
 def news_in_time() -> Iterator[Callable[[str], None]]:
-    """Write news to stderr where the command still works on after `PATIENCE`, unless that is not wanted.
+    """Write status lines after `PATIENCE` seconds, if the command is still running.
 
     Yields
     ------
     callable
-        Takes the words.
+        Schedules a line.
     """
     timers: list[threading.Timer] = []
-    quiet = is_quiet()  # the timer's thread has no context of click
+    quiet = is_quiet()  # the timer's thread has no click context
 
     def say(words: str) -> None:
         timer = threading.Timer(PATIENCE, complain, (words,))
@@ -135,12 +135,12 @@ def news_in_time() -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def progress_told() -> Iterator[Listener]:
-    """Show where a command is: nowhere, on a live line, or with `--verbose` a line for each of its steps.
+    """Show progress as a live line, as a log with `--verbose`, or not at all with `--quiet`.
 
     Yields
     ------
     Listener
-        What reading, greedy and the solver tell their progress to.
+        Receives the progress of loading, greedy and the solver.
     """
     from ..reports.progress import ProgressReport, Silence
 

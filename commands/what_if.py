@@ -1,4 +1,4 @@
-"""The command that tries changes of a cluster out: `kubestow what-if`."""
+"""`kubestow what-if`."""
 
 from __future__ import annotations
 

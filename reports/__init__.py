@@ -1,1 +1,1 @@
-"""A plan or a comparison as a person reads it."""
+"""Render results as terminal reports, files and figures."""

@@ -1,4 +1,4 @@
-"""Report of what carrying a plan out takes, a row for each request."""
+"""The report of `kubestow apply-plan`."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -25,7 +25,7 @@ def operations_report(instance: str, operations: Sequence[Operation]) -> Rendera
 
 
 def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
-    """Return the report of the requests that carry a plan out, in order."""
+    """Return the report of the requests that apply a plan, in order."""
     made = Counter(request.verb for request in requests)
     looks = made.pop("get", 0)
     verbs = "".join(f", {number} {verb}" for verb, number in sorted(made.items()))

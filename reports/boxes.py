@@ -1,4 +1,4 @@
-"""Boxes side by side, none of which is ever narrower than what is in it."""
+"""Boxes side by side, each at least as wide as its contents."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -14,9 +14,9 @@ _INDENT: Final = 2
 
 
 class Boxes:
-    """Boxes in lines; where one is wider than the page, all have their narrow form.
+    """Rows of boxes. If one is wider than the page, all use their narrow form.
 
-    What is still too wide is left to the terminal, so that a name is never broken.
+    The terminal wraps any remaining overflow, so names are never split.
 
     Parameters
     ----------

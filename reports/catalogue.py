@@ -1,4 +1,4 @@
-"""The bundled instances: the list, and one story."""
+"""The list and descriptions of bundled examples."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -13,7 +13,7 @@ from .layout import section
 def list_report(
     entries: Iterable[Mapping[str, Any]], scenarios: Iterable[Mapping[str, Any]]
 ) -> RenderableType:
-    """Return the list of all instances (name, title and what they need) and of scenarios."""
+    """Return the list of instances and scenarios."""
     rows = [(entry["name"], entry["title"], ", ".join(entry["needs"])) for entry in entries]
     tales = [(entry["name"], entry["title"]) for entry in scenarios]
     return Group(
@@ -23,7 +23,7 @@ def list_report(
 
 
 def scenario_report(entry: Mapping[str, Any]) -> RenderableType:
-    """Return one scenario's story."""
+    """Describe one scenario."""
     return Group(
         Text.assemble((entry["name"], "bold"), ": ", entry["title"]),
         Text(""),
@@ -34,7 +34,7 @@ def scenario_report(entry: Mapping[str, Any]) -> RenderableType:
 
 
 def story_report(entry: Mapping[str, Any]) -> RenderableType:
-    """Return one instance's story, and what each scheduler makes of it."""
+    """Describe one instance and each scheduler's expected result."""
     rows = [(who, *_numbers(entry["expect"][who]), entry[who]) for who in ("greedy", "optimal")]
     columns = ("scheduler", "scheduled", "evictions", "violations", "fallbacks", "")
     return Group(
@@ -49,7 +49,7 @@ def story_report(entry: Mapping[str, Any]) -> RenderableType:
 
 
 def _release(version: str) -> list[RenderableType]:
-    """Say with which `--kube-version` a story is true, where that is not the default one."""
+    """Name the `--kube-version` that an example needs, unless it is the default."""
     if version == DEFAULT_KUBE_VERSION:
         return []
     return [Text(""), Text(f"with --kube-version {version}")]

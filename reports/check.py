@@ -1,4 +1,4 @@
-"""The findings of `kubestow check` as a person reads them."""
+"""The report of `kubestow check`."""
 
 from __future__ import annotations
 

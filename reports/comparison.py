@@ -1,4 +1,4 @@
-"""Optimal beside greedy: which tier tells them apart, which pods differ, and why it matters."""
+"""The report of `kubestow compare`."""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -14,7 +14,7 @@ from .words import count, listed
 
 
 def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
-    """Return the report of a comparison: both in a line, why it matters, tiers, pods that differ."""
+    """Return both summaries, the conclusion, the tiers and the pods that differ."""
     optimal, greedy, spared = comparison.optimal, comparison.greedy, comparison.without_evictions
     parts: list[RenderableType] = [
         Text(optimal.instance, style="bold"),
@@ -47,7 +47,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
 
 
 def why_it_matters(comparison: Comparison) -> str:
-    """Return the sentence that a reader should remember of this comparison."""
+    """Return a one-sentence conclusion."""
     tier = next((t for t in comparison.tiers if t.name == comparison.first_difference), None)
     if tier is None:
         if not comparison.greedy.stats.admissible and comparison.optimal.status == "OPTIMAL":
@@ -157,7 +157,7 @@ def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
-    """Return where the pods that evictions place would be without any."""
+    """List the pods placed by preemption, with their outcome without evictions."""
     found = comparison.without_evictions
     pods = [pod for pod in found.pods if view.shows(pod.pod)] if found is not None else []
     rows = [(pod.pod, pod.optimal, _place(pod.without_evictions)) for pod in pods]

@@ -1,4 +1,4 @@
-"""A consolidation as tables: what is bought and returned, the goals beside the heuristic's, who moves."""
+"""The report of `kubestow provision --consolidate`."""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -13,7 +13,7 @@ from .words import count
 
 
 def consolidation_report(found: Consolidation) -> RenderableType:
-    """Return the report: the headline, nodes bought and returned, goals, moves, pods that wait."""
+    """Return the headline, added and removed nodes, tiers, moves and newly scheduled pods."""
     plan = found.optimal
     return Group(
         Text.assemble((found.instance, "bold"), ": nodes to buy and to remove"),

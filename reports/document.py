@@ -1,4 +1,4 @@
-"""Documents for programs: the contract's JSON, the same as YAML, and an earlier comparison read back."""
+"""Write and read result documents in JSON and YAML."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -13,10 +13,10 @@ from ..models.plan import Comparison
 
 
 def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
-    """Return a document as JSON: indented, or in one line where several documents follow each other."""
+    """Return a document as JSON, indented or on one line."""
     option = orjson.OPT_APPEND_NEWLINE | orjson.OPT_SERIALIZE_NUMPY
     option |= 0 if compact else orjson.OPT_INDENT_2
-    # A number of an input that remembers its spelling is a number again.
+    # Convert input numbers that keep their spelling back to plain numbers.
     return orjson.dumps(document, default=float, option=option).decode()
 
 
@@ -33,7 +33,7 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
     Raises
     ------
     InputError
-        Where it is not one object.
+        If it is not one object.
     """
     try:
         document = _parsed(data)
@@ -61,7 +61,7 @@ def read_comparison(file: str) -> Comparison:
     Raises
     ------
     InputError
-        When the file is not JSON or not such a document.
+        If the file is not JSON or not such a document.
     """
     try:
         return Comparison.model_validate_json(Path(file).read_bytes())

@@ -1,4 +1,4 @@
-"""A drain: the batches in which pods move, or why no order exists, beside the drain by name."""
+"""The report of `kubestow drain`."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -21,7 +21,7 @@ _VERDICTS: Final = {
 
 
 def drain_report(answer: Drain) -> RenderableType:
-    """Return the report: both drains in a line each, then proofs, stages, moves, and pods that stay."""
+    """Return both verdicts, the obstacles, stages, moves and pods that stay."""
     how = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
@@ -88,7 +88,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
 
 
 def why(obstacle: Obstacle) -> str:
-    """Return an obstacle in words."""
+    """Describe an obstacle."""
     short = obstacle.shortage
     match obstacle.kind:
         case "unmovable":

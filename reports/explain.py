@@ -1,4 +1,4 @@
-"""An explanation as a person reads it: where a pod goes, or node by node why it does not go there."""
+"""The report of `kubestow explain`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -69,7 +69,7 @@ def _verdict(document: Mapping[str, Any]) -> str:
 
 
 def _chosen_victims(document: Mapping[str, Any]) -> str:
-    """Return who goes from the chosen node; a pod of a group may not be told."""
+    """Describe the victims on the chosen node, which may be unknown for a group member."""
     made = next((row["preemption"] for row in document["nodes"] if row["node"] == document["node"]), None)
     return f": {_victims(made)}" if made is not None and made["helps"] else ""
 
@@ -95,7 +95,7 @@ def _made_of(scores: Mapping[str, int]) -> str:
 
 
 def _refused(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableType]:
-    """Nodes that say the same share a row, at the place of the first of them; in a wide table none do."""
+    """List the rejected nodes. Those with equal reasons share a row, except in wide tables."""
     alike: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
     for node in nodes:
         single = (node["node"], *view.of_node(node["node"])) if view.wide else ()

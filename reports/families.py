@@ -1,4 +1,4 @@
-"""Families of generators: the list, and the knobs of one."""
+"""Tables of generator families and their parameters."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def families_report(families: Collection[Family]) -> RenderableType:
 
 
 def knobs_report(family: Family) -> RenderableType:
-    """Return what can be set of a family."""
+    """Return the parameters of a family."""
     rows = [
         (knob.name, str(knob.default), knob.values, knob.unit or "\N{EN DASH}", knob.about)
         for knob in family.knobs

@@ -1,6 +1,6 @@
-"""Single figures for papers, drawn by matplotlib without a display: SVG, PNG or PDF.
+"""Figures in SVG, PNG or PDF, drawn with matplotlib.
 
-Numbers are those of the documents and of the replayed states; nothing is smoothed, fitted or left out.
+Values come from the documents and replayed states, without smoothing.
 """
 
 from __future__ import annotations
@@ -46,28 +46,28 @@ def draw(
     Parameters
     ----------
     path : str
-        Its ending says the format.
+        The extension selects the format.
     read : Rounds, Study or Simulated
     figure : str or None
-        `utilisation`, `tiers`, `progress` or `timeline`; None for what the document has.
+        `utilisation`, `tiers`, `progress` or `timeline`; None selects the document's default.
     solved, timelines : mapping or None
-        What `utilisation` and `timeline` are drawn from.
+        The data for `utilisation` and `timeline`.
 
     Raises
     ------
     KubestowError
-        For another ending, or a figure that the document does not have.
+        If the extension is unsupported, or the document lacks the figure's data.
     """
     save(path, lambda: _figure(read, figure, solved, timelines))
 
 
 def draw_front(path: str, found: Rebalance) -> None:
-    """Draw the front of moves into a file: the first tier's value and bound for each number of moves.
+    """Plot the first tier's value and bound for each number of moves to a file.
 
     Raises
     ------
     KubestowError
-        For an ending that is no format.
+        If the extension is unsupported.
     """
     save(path, lambda: front(found))
 
@@ -102,7 +102,7 @@ def _figure(
 
 
 def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
-    """Draw how full nodes are, the fullest first: a panel for each resource, a line for each plan."""
+    """Plot node utilisation in descending order: a panel per resource, a line per plan."""
     cluster = next(iter(solved.values())).cluster
     states = states_of(solved)
     shown = resources_shown(cluster)[:_MOST_PANELS]
@@ -124,7 +124,7 @@ def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
 
 
 def tiers(rounds: Rounds) -> Figure:
-    """Draw each tier that is not 0 everywhere: a bar for each plan, and its bound where there is one."""
+    """Plot each nonzero tier: a bar per plan, and the bound if there is one."""
     rows = [row for row in tier_rows(rounds) if any(row["values"].values())]
     figure = empty(width=6.5, height=0.8 + 0.45 * max(1, len(rows)))
     axes = figure.add_subplot()
@@ -168,7 +168,7 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
 
 
 def gaps(study: Study) -> Figure:
-    """Draw how far greedy and the optimum are from the bound in the tier that tells them apart."""
+    """Plot both schedulers' gaps to the bound in the first tier that differs."""
     rows = [
         (item.instance, tier)
         for item in study.instances
@@ -192,7 +192,7 @@ def gaps(study: Study) -> Figure:
 
 
 def timeline(timelines: Mapping[str, Timeline]) -> Figure:
-    """Draw what is counted over virtual time: a panel for each number that is ever more than 0."""
+    """Plot each nonzero counter over virtual time."""
     shown = [name for name in SERIES if any(any(line.series[name]) for line in timelines.values())]
     figure = empty(width=6.5, height=1.7 * max(1, len(shown)))
     for place, name in enumerate(shown, start=1):

@@ -1,4 +1,4 @@
-"""How many copies fit: the most beside greedy's number, where they go, and what stops the next one."""
+"""The report of `kubestow fit`."""
 
 from rich.console import Group, RenderableType
 from rich.text import Text

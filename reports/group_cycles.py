@@ -1,4 +1,4 @@
-"""The part of a trace's report that tells of groups: each is one cycle, with the groups of its tree."""
+"""The pod group table of a trace report."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -21,14 +21,14 @@ _STYLES = {
 
 
 def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, str, Text, str, str]]:
-    """Yield a row for each group that was tried as one; those of its tree, indented, follow a tree's root.
+    """Yield a row per group cycle, followed by indented rows for its descendants.
 
     Parameters
     ----------
     document : mapping
         A trace.
     view : View
-        Of the namespace whose groups have rows.
+        Selects the namespace to show.
     """
     for entry in document.get("groups", ()):
         if not view.shows_namespace(_name(entry)):

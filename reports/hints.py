@@ -1,4 +1,4 @@
-"""Report of hints: which changes wake which waiting pods, and why."""
+"""The report of `kubestow hints`."""
 
 from collections.abc import Sequence
 
@@ -56,7 +56,7 @@ def _named(item: KubeObject) -> str:
 
 
 def _why(verdict: Verdict) -> str:
-    """Tell the event that decided, or what each event was to the pod."""
+    """Describe the deciding event, or else the verdict on each event."""
     if not verdict.events:
         return "no event for the scheduler"
     deciding = [item for item in verdict.events if item.answer.queue] or list(verdict.events)

@@ -1,4 +1,4 @@
-"""Figures as files, drawn by matplotlib without a display: SVG, PNG or PDF, the same for the same figure."""
+"""Write matplotlib figures reproducibly as SVG, PNG or PDF."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ _DATES: Final = {".svg": "Date", ".pdf": "CreationDate"}
 
 
 def save(path: str, make: Callable[[], Figure]) -> None:
-    """Draw a figure into a file, whose ending says the format.
+    """Write a figure to a file, whose extension selects the format.
 
     Raises
     ------
     KubestowError
-        For another ending, without matplotlib, and where the file cannot be written.
+        If the extension is unsupported, matplotlib is missing or the file cannot be written.
     """
     if not path.lower().endswith(_FORMATS):
         raise KubestowError(f"{path}: the file name must end in {', '.join(_FORMATS[:-1])} or .pdf")
@@ -57,7 +57,7 @@ def drawn(figure: Figure, ending: str) -> bytes:
 
 
 def empty(*, width: float, height: float) -> Figure:
-    """Return a figure of so many inches."""
+    """Return a figure of this size in inches."""
     from matplotlib.figure import Figure
 
     return Figure(figsize=(width, height), layout="constrained")

@@ -1,4 +1,4 @@
-"""How every table of kubestow looks: one style, plain when it is not read on a terminal."""
+"""The style of all tables, which is plain text outside a terminal."""
 
 import os
 from collections.abc import Iterable, Sequence
@@ -13,15 +13,14 @@ from .rows import folds
 from .section import Kind, Section
 from .words import shown
 
-#: Columns of a picture where no terminal says how wide it is; the variable COLUMNS overrides it.
+#: The width of diagrams outside a terminal; COLUMNS overrides it.
 PLAIN_WIDTH = 120
 
 
 def console(file: IO[str], layout: Layout | None = None) -> Page:
-    """Return a console for `file`, with colours, bold and lines that are renewed on a terminal only.
+    """Return a console for `file` that uses styles and live updates only on a terminal.
 
-    FORCE_COLOR makes a terminal of a pipe. Where NO_COLOR is set or TERM is dumb a terminal gets nothing but
-    text, as a file does.
+    FORCE_COLOR treats a pipe as a terminal. NO_COLOR and TERM=dumb select plain text.
     """
     terminal = file.isatty() or bool(os.environ.get("FORCE_COLOR"))
     wanted = not os.environ.get("NO_COLOR") and os.environ.get("TERM", "").lower() not in ("dumb", "unknown")
@@ -32,9 +31,9 @@ def console(file: IO[str], layout: Layout | None = None) -> Page:
 
 
 def show(report: RenderableType, file: IO[str], layout: Layout | None = None) -> None:
-    """Print a report; where no terminal reads it, without blanks at the ends of lines.
+    """Print a report, without trailing spaces outside a terminal.
 
-    Names may hold anything: what would move a terminal's cursor, now or later on, is shown instead.
+    Control characters in names are escaped.
     """
     target = console(file, layout)
     if target.is_terminal:
@@ -60,7 +59,7 @@ def section(
     kinds: Sequence[Kind] = (),
     noun: str = "pod",
 ) -> list[RenderableType]:
-    """Return a titled table with an empty line before it, or nothing where it has no rows.
+    """Return a blank line and a titled table, or nothing if there are no rows.
 
     Parameters
     ----------
@@ -69,13 +68,13 @@ def section(
     numbers : iterable of int
         Columns to align on the right.
     rest : str
-        What to call the rows beyond those that are shown, which are only counted.
+        The plural noun for omitted rows.
     most : int, optional
-        Rows that are shown; by default as many as the page has room for.
+        The row limit; by default the page's.
     kinds : sequence of Kind
-        One for each row: what rows that do not fit are grouped by, instead of being counted.
+        One per row. If given, excess rows are grouped by kind instead of counted.
     noun : str
-        What is named in `kinds`.
+        The singular noun for the names in `kinds`.
     """
     if not rows:
         return []

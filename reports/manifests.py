@@ -1,4 +1,4 @@
-"""Manifests as files that kubectl reads: YAML, one document an object, or JSON, a List."""
+"""Write manifests as a YAML stream or a JSON List."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ _UNHEARD = 1000
 def write_manifests(
     objects: Iterable[Mapping[str, Any]], path: str, form: str, watch: ProgressListener = unwatched
 ) -> None:
-    """Write objects to a file that stays only when it is whole; `-` is standard output.
+    """Write objects to a file atomically; `-` is standard output.
 
     Parameters
     ----------
     path : str
-        In gzip where it ends with .gz.
+        Compressed if it ends in .gz.
     form : str
         `yaml` or `json`.
 
@@ -50,17 +50,17 @@ def write_manifests(
 
 
 def form_of(path: str) -> str:
-    """Return the format that a file's name tells; YAML where it tells none."""
+    """Return the format implied by a file name; YAML by default."""
     return "json" if path.removesuffix(".gz").endswith(".json") else "yaml"
 
 
 def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
-    """Make a folder for files of these names, or see that it can take them.
+    """Create a folder for these files, or check that an existing one can take them.
 
     Raises
     ------
     KubestowError
-        Where it has other files, or, unless forced, these; or cannot be made.
+        If it cannot be created, or contains unrelated files or, unless forced, these files.
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -80,12 +80,12 @@ def _heard(objects: Iterable[Mapping[str, Any]], watch: ProgressListener) -> Ite
         yield item
 
 
-# libyaml's where the wheel has it, ten times as fast
+# libyaml is much faster, if the wheel includes it.
 _DUMPER: Final = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 
 def _document(item: Mapping[str, Any]) -> bytes:
-    # by way of JSON: what two fields share is written twice, not as an alias
+    # The JSON round trip prevents YAML aliases for shared values.
     plain = orjson.loads(orjson.dumps(item))
     text: str = yaml.dump(plain, Dumper=_DUMPER, sort_keys=False, allow_unicode=True, explicit_start=True)
     return text.encode()

@@ -1,4 +1,4 @@
-"""Rounds as Prometheus metrics, and the server that hands them out."""
+"""Prometheus metrics of rounds, and their HTTP server."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Values = float | dict[str, float]
 
 
 class _Kind(NamedTuple):
-    """A gauge: what it says, and its label, if it has one."""
+    """A gauge's help text and optional label."""
 
     words: str
     label: str = ""
@@ -57,9 +57,9 @@ COUNTERS: Final[Mapping[str, str]] = {
 
 
 class Metrics(Collector):
-    """The metrics of an exporter: those of the last round that was solved, and of the rounds themselves.
+    """The gauges of the last successful round, and counters of all rounds.
 
-    Gauges are there once a round was solved: no number stands for one that nobody has computed.
+    Gauges are absent until the first round succeeds.
     """
 
     def __init__(self) -> None:
@@ -77,7 +77,7 @@ class Metrics(Collector):
         self._counts["kubestow_round_errors_total"] += 1
 
     def solved(self, measures: RoundMeasures, seconds: float, moment: float) -> None:
-        """Take over the numbers of a round.
+        """Record the results of a round.
 
         Parameters
         ----------
@@ -109,7 +109,7 @@ class Metrics(Collector):
         }
 
     def collect(self) -> Iterator[Metric]:
-        """Yield what a scrape gets."""
+        """Yield the metrics for a scrape."""
         for name, value in self._values.items():
             words, label = GAUGES[name]
             gauge = GaugeMetricFamily(name, words, labels=[label] if label else [])
@@ -124,7 +124,7 @@ class Metrics(Collector):
         return generate_latest(self._registry).decode()
 
     def serve(self, address: str, port: int) -> int:
-        """Serve `/metrics` until the process ends; return the port, which 0 leaves to the system.
+        """Serve `/metrics` until the process ends, and return the port; 0 picks a free one.
 
         Raises
         ------

@@ -1,4 +1,4 @@
-"""What `--verbose` tells: what was read, where the search is, how large its model was."""
+"""Log lines for `--verbose`."""
 
 import time
 from collections import Counter
@@ -28,7 +28,7 @@ def what_was_read(snapshot: Snapshot) -> str:
 
 
 def what_was_solved(plan: Plan) -> str:
-    """Return how large the model of a round was, and what was replayed."""
+    """Describe the model size, the proof status and the replay."""
     stats = plan.stats
     model = f"{count(stats.variables, 'variable')}, {count(stats.constraints, 'constraint')}"
     replayed = f"{count(len(plan.steps), 'step')} replayed" if stats.verified else "not replayed"
@@ -37,7 +37,7 @@ def what_was_solved(plan: Plan) -> str:
 
 
 class Narrator:
-    """Tells each step once, and of a search every tier, with its best value and bound while they change.
+    """Logs each phase once, and changes of each tier's incumbent and bound.
 
     Parameters
     ----------

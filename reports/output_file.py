@@ -1,4 +1,4 @@
-"""Files that a user asks for: there whole, or not at all."""
+"""Atomic output files."""
 
 from __future__ import annotations
 
@@ -19,10 +19,9 @@ _NAMES_OF_IT: Final = (STANDARD_OUTPUT, "/dev/stdout", "/dev/fd/1", "/proc/self/
 
 
 class OutputFile:
-    """A file under construction; it takes its name, or another's place, when it is complete.
+    """A temporary file that replaces its target when it is complete.
 
-    What is no ordinary file (a terminal, a pipe, `/dev/null`) is written as it is, and so is standard output,
-    for which `-` and the system's names of it stand.
+    Terminals, pipes, devices and standard output (`-` or one of its paths) are written directly.
 
     Parameters
     ----------
@@ -32,10 +31,9 @@ class OutputFile:
     Raises
     ------
     KubestowError
-        Here and in all methods, where the file cannot be written.
+        From any method, if the file cannot be written.
     OSError
-        Where standard output cannot, as from all else that writes to it; a pipe that is not read to its end
-        is a `BrokenPipeError`.
+        If standard output cannot be written; `BrokenPipeError` for a closed pipe.
     """
 
     def __init__(self, path: str) -> None:
@@ -48,7 +46,7 @@ class OutputFile:
                 sys.stdout.flush()
                 self._file: IO[bytes] = sys.stdout.buffer
             elif named.exists() and not named.is_file():
-                # by the name that was given: what /dev/fd leads to may have none
+                # Use the given name: the target of /dev/fd/N may have none.
                 self._file = named.open("wb")
             else:
                 draft = self._place.with_name(f".{self._place.name[:200]}.{os.getpid()}.part")
@@ -67,7 +65,7 @@ class OutputFile:
             self._file.write(content)
 
     def keep(self) -> None:
-        """Take the file for complete."""
+        """Move the complete file into place."""
         with self._told():
             self._file.flush()
             if self._path != STANDARD_OUTPUT:
@@ -76,7 +74,7 @@ class OutputFile:
                 self._draft.replace(self._place)
 
     def drop(self) -> None:
-        """Leave nothing behind."""
+        """Remove the temporary file."""
         if self._path != STANDARD_OUTPUT:
             with suppress(OSError):
                 self._file.close()
@@ -94,21 +92,21 @@ class OutputFile:
 
 
 def require_writable(path: str) -> None:
-    """Find out whether a file can be written, before what goes into it is worked out.
+    """Check that a file can be written before computing its contents.
 
     Raises
     ------
     KubestowError
-        Where it cannot.
+        If it cannot.
     """
-    # a pipe or a device is opened once only: by what writes to it
+    # A pipe or device must be opened only once, by its writer.
     if path not in _NAMES_OF_IT and (Path(path).is_file() or not Path(path).exists()):
         OutputFile(path).drop()
 
 
 @contextmanager
 def output_file(path: str) -> Iterator[OutputFile]:
-    """Open a file that stays only where nothing goes wrong before its end."""
+    """Open a file that is kept only if the block succeeds."""
     file = OutputFile(path)
     try:
         yield file

@@ -1,14 +1,14 @@
-"""What a report is written on: how many rows a table may have, and whether it has titles."""
+"""Table layout: row limits and headers."""
 
 from dataclasses import dataclass
 from typing import Any, Final
 
 from rich.console import Console
 
-#: Most rows of one table; what is left is grouped or counted.
+#: The row limit of a table; further rows are grouped or counted.
 ROWS: Final = 40
 
-#: Rows of one table that even a low terminal gets.
+#: The row limit on very short terminals.
 LEAST_ROWS: Final = 10
 
 _BESIDE: Final = 5
@@ -40,7 +40,7 @@ class Page(Console):
 
     @property
     def rows(self) -> int | None:
-        """Most rows of one table: as many as a terminal has room for, fewer than `ROWS`; None for all."""
+        """The row limit: the terminal's height, at most `ROWS`; None for no limit."""
         if self.layout.whole:
             return None
         if not self.file.isatty():

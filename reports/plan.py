@@ -1,4 +1,4 @@
-"""Report of a plan: what happens to which pods, and what could not be done and why."""
+"""The report of `kubestow solve`."""
 
 from collections import defaultdict
 from typing import Any, Final
@@ -19,7 +19,7 @@ INADMISSIBLE: Final = (
 
 
 def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
-    """Return the report of one plan: headline, tiers, placements, evictions, fallbacks, pods left out."""
+    """Return a plan's headline, tiers, placements, evictions, fallbacks and unscheduled pods."""
     return Group(
         *headline(plan),
         *view.remark,
@@ -49,7 +49,7 @@ def summary(plan: Plan) -> str:
 
 
 def verdict(plan: Plan) -> str:
-    """Return what is proven about the plan, in one line."""
+    """Return the proof status in one line."""
     seconds = f"{plan.stats.wall_seconds:.1f} s"
     if plan.scheduler == "greedy":
         return f"greedy, {seconds}"
@@ -61,7 +61,7 @@ def verdict(plan: Plan) -> str:
 
 
 def first_gap(plan: Plan) -> str:
-    """Return how far the first tier that is not proven may be from its best value."""
+    """Describe the gap of the first unproven tier."""
     for tier in plan.tiers:
         if not tier.proven:
             return f"{tier.name} is {tier.value}, {_bound(tier)}"
@@ -76,7 +76,7 @@ def _bound(tier: Tier) -> str:
 
 
 def headline(plan: Plan) -> list[RenderableType]:
-    """Return what happens and what is proven, in two lines, and a warning where the plan is no plan."""
+    """Return the summary, the proof status and, for an inadmissible outcome, a warning."""
     style = "bold green" if plan.status == "OPTIMAL" else "bold"
     replayed = f", replayed in {count(len(plan.steps), 'step')}" if plan.stats.verified else ""
     lines: list[RenderableType] = [
@@ -215,7 +215,7 @@ def _fallbacks(plan: Plan, view: View) -> list[RenderableType]:
 
 
 def left_out(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
-    """Return the pods that wait and why; those that wait for the same reason share a row."""
+    """List the unscheduled pods; those with the same reason share a row."""
     waiting = [pod for pod in plan.unschedulable if view.shows(pod.pod)]
     columns = ("blocked by", "kube-scheduler's message")
     if view.wide:

@@ -1,4 +1,4 @@
-"""Live progress on stderr of what takes a while: what is read, indexed, tried, searched, replayed."""
+"""Live progress on stderr."""
 
 import threading
 import time
@@ -11,10 +11,10 @@ from rich.text import Text
 from ..solver.options import Progress
 from .layout import console
 
-#: Seconds before a terminal shows anything (most rounds are solved by then), and between two updates.
+#: Seconds before the first update on a terminal, and between updates.
 TERMINAL_PACE = (1.0, 0.5)
 
-#: The same for a run whose stderr is no terminal: a long run in a log is not silent, a short one is.
+#: The same if stderr is not a terminal, so that only long runs log progress.
 PLAIN_PACE = (15.0, 15.0)
 
 
@@ -22,14 +22,14 @@ _MIB: Final = 1 << 20
 
 
 class Step(NamedTuple):
-    """How far a step is, as a `models.progress.ProgressListener` hears of it."""
+    """The progress of a phase, as reported to a `models.progress.ProgressListener`."""
 
     phase: str
     done: int = 0
     total: int = 0
 
     def __str__(self) -> str:
-        """Return what is done, of how much, as far as that is known."""
+        """Format the completed and total counts, if known."""
         what, colon, unit = self.phase.rpartition(": ")
         if not self.done and not self.total:
             return what if colon else self.phase
@@ -41,35 +41,35 @@ class Step(NamedTuple):
 
 
 class Listener(Protocol):
-    """What hears how far a command is."""
+    """Receives the progress of a command."""
 
     def __call__(self, progress: Progress, /) -> None:
-        """Hear of the search."""
+        """Receive a tier's incumbent and bound."""
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Hear of a step, as a `models.progress.ProgressListener`."""
+        """Receive a phase's progress, as a `models.progress.ProgressListener`."""
 
 
 class Silence:
-    """A listener that says nothing."""
+    """A listener that prints nothing."""
 
     def __call__(self, progress: Progress) -> None:
-        """Leave it unsaid."""
+        """Ignore the update."""
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Leave it unsaid."""
+        """Ignore the update."""
 
 
 class ProgressReport:
-    """A context manager; the solver may have it as its progress callback, and its `watch` as a watch.
+    """A context manager that serves as the solver's progress callback; `watch` receives phases.
 
-    On a terminal one line is renewed in place; elsewhere a plain line is written now and then. The solver
-    only leaves its news here; a thread of its own writes, so that a search without news is seen to be alive.
+    A terminal shows one live line, and other streams get periodic lines. A separate thread writes them, so
+    the clock advances even if the search reports nothing.
 
     Parameters
     ----------
     file : text stream
-        Where to write, usually stderr.
+        If to write, usually stderr.
     pace : tuple of float, optional
         Seconds before the first line and between lines.
     """
@@ -90,7 +90,7 @@ class ProgressReport:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """Stop writing and take the live line away."""
+        """Stop the thread and clear the live line."""
         self._done.set()
         self._thread.join()
 
@@ -99,7 +99,7 @@ class ProgressReport:
         self._news = progress
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Record how far a step is."""
+        """Record the progress of a phase."""
         self._news = Step(phase, done, total)
 
     def _write(self) -> None:
@@ -120,7 +120,7 @@ class ProgressReport:
 
 
 def describe(progress: Progress | Step | None, seconds: float) -> str:
-    """Return one line: seconds, and a step, or tier, incumbent, bound and gap as far as they are known."""
+    """Format the elapsed time with the phase, or with the tier, incumbent, bound and gap."""
     if progress is None:
         return f"{seconds:.0f} s  starting"
     if isinstance(progress, Step):

@@ -1,4 +1,4 @@
-"""A purchase as tables: what is bought, what runs there, how near the bound, what heuristics would buy."""
+"""The report of `kubestow provision`."""
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -121,5 +121,5 @@ def value_of(tier: PurchaseTier, value: float) -> str:
 
 
 def money(price: float) -> str:
-    """Return a price, without zeros at its end."""
+    """Format a price without trailing zeros."""
     return f"{price:.6f}".rstrip("0").rstrip(".")

@@ -1,4 +1,4 @@
-"""Report of scripts of the scheduling queue: the place of each pod after each step."""
+"""The report of `kubestow queue`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -67,7 +67,7 @@ def _keys(keys: Sequence[str], view: View) -> list[str]:
 
 
 def _step(step: Mapping[str, Any]) -> Text:
-    """Tell a step in words; what happens by itself is dim."""
+    """Describe a step; automatic steps are dimmed."""
     operation = step["op"]
     pod = _short(step.get("pod", ""))
     if operation == "event":

@@ -1,4 +1,4 @@
-"""Moves: what they gain beside the rule that users have, the front, who moves where, and who may not."""
+"""The report of `kubestow rebalance`."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -107,7 +107,7 @@ def _front(found: Rebalance) -> list[RenderableType]:
 
 
 def _tells(front: tuple[FrontPoint, ...], name: str) -> bool:
-    """Whether a tier says something: the first one does, others where they are not 0 in every point."""
+    """Whether to show a tier: the first always, others if they are nonzero at some point."""
     values = {tier.value for point in front for tier in point.tiers if tier.name == name}
     return front[0].tiers[0].name == name or values != {0}
 

@@ -1,4 +1,4 @@
-"""A suite beside the best that is known of it, as a table of what differs."""
+"""The report of `kubestow regress`."""
 
 from __future__ import annotations
 
@@ -55,14 +55,14 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
 
 
 def verdict_of(item: JudgedInstance) -> str:
-    """Return what an instance is beside what is known: the worst verdict of its schedulers, or its state."""
+    """Return an instance's worst verdict, or its state if it has none."""
     if item.state != "compared":
         return item.state
     return min((round_.verdict for round_ in item.rounds), key=_ORDER.index)
 
 
 def conclusion(result: Regression) -> str:
-    """Return what a reader should remember of a suite."""
+    """Return a one-sentence conclusion."""
     verdicts = Counter(verdict_of(item) for item in result.instances)
     told = [f"{verdicts[word]} {_WORDS.get(word, word)}" for word in reversed(_ORDER) if verdicts[word]]
     return (
@@ -102,7 +102,7 @@ def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
 
 
 def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
-    """Return the verdict beside the tier that it is about."""
+    """Return the verdict if it concerns this tier."""
     about = round_.first_difference
     if round_.verdict == "incomplete":
         return "not known" if tier.known is None else "no more" if tier.value is None else ""

@@ -1,4 +1,4 @@
-"""The rows of a table: folded between words, never within one, and not at all where they are piped."""
+"""Table rows, wrapped at word boundaries on a terminal and unwrapped in a pipe."""
 
 import os
 from collections.abc import Collection, Sequence
@@ -16,16 +16,16 @@ _GAP: Final = 3
 """Blanks before a table and between its columns."""
 
 ANY_WIDTH: Final = 100_000
-"""The width of a console on which every cell is asked how wide it would like to be."""
+"""A console width large enough to measure unwrapped cells."""
 
 
 def folds(target: Console) -> bool:
-    """Whether lines end where the terminal does; what is piped goes to `grep` and `awk`, a row a line."""
+    """Whether to wrap rows. Piped output keeps one line per row, for `grep` and `awk`."""
     return target.is_terminal or "COLUMNS" in os.environ
 
 
 class Rows:
-    """A table's rows; one that is wider than a terminal even when folded is left to the terminal.
+    """A table's rows. The terminal wraps any that are still too wide.
 
     Parameters
     ----------
@@ -64,7 +64,7 @@ class Rows:
         yield from target.render(Padding(table, (0, 0, 0, _INDENT)), whole)
 
     def _widths(self, target: Console, most: int) -> list[int]:
-        """Return each column's width: what it would like, down to its longest word where that is too much."""
+        """Return column widths, shrunk if needed but never below the longest word."""
         wide = target.options.update(width=ANY_WIDTH)
         cells = [[Text(heading) for heading in self._columns], *self._rows]
         asked = [
@@ -74,7 +74,7 @@ class Rows:
         widths = [max(cell.maximum for cell in column) for column in asked]
         available = most - _INDENT - _GAP * (len(widths) - 1)
         while sum(widths) > available:
-            # The widest column that can give way does so, down to where it is no longer the widest.
+            # Shrink the widest shrinkable column until another is the widest.
             open_ = [k for k, width in enumerate(widths) if width > least[k]]
             if not open_:
                 break

@@ -1,4 +1,4 @@
-"""A titled table whose rows are grouped by kind, or counted, where they are too many."""
+"""A titled table whose excess rows are grouped by kind or counted."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
@@ -11,23 +11,23 @@ from .rows import Rows
 from .words import count, cut
 
 _ALONE: Final = 10
-"""Rows that stay as they are where the others are grouped."""
+"""The number of leading rows that are never grouped."""
 
 _EXAMPLES: Final = 3
-"""Names that stand for a kind."""
+"""The number of example names per kind."""
 
 _EVERY_ROW: Final = "--all shows every row"
 
 
 class Kind(NamedTuple):
-    """What one row of a table is about, for the row that may stand in its place.
+    """The grouping key of a row.
 
     Attributes
     ----------
     names : sequence of str
-        What the row's first cell names.
+        The names in the row's first cell.
     cells : tuple of str
-        The other cells of the row that stands for the kind; rows in which they are equal are of one kind.
+        The remaining cells of the grouped row. Rows with equal cells are grouped.
     """
 
     names: Sequence[str]
@@ -35,7 +35,7 @@ class Kind(NamedTuple):
 
 
 class Section:
-    """A titled table that is rendered as the page wants it.
+    """A titled table that follows the page's layout.
 
     Parameters
     ----------
@@ -47,13 +47,13 @@ class Section:
     right : collection of int
         Columns that are aligned on the right.
     rest : str
-        What to call rows that are left out and only counted.
+        The plural noun for omitted rows.
     kinds : sequence of Kind
-        One for each row, or none where rows are not grouped.
+        One per row, or empty to disable grouping.
     noun : str
-        What the names of kinds are names of, as of one.
+        The singular noun for the names in `kinds`.
     most : int or None
-        Most rows; the page's own number if None.
+        The row limit; None uses the page's.
     """
 
     def __init__(
@@ -78,7 +78,7 @@ class Section:
         self._most = most
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
-        """Render title and table, and say what the table leaves out."""
+        """Render the title, the table and a count of omitted rows."""
         layout, most = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
         if self._most is not None:
             most = self._most
@@ -100,7 +100,7 @@ class Section:
         """Return the first rows, a row for each kind of the others, and the line below them."""
         alone = min(_ALONE, most // 2)
         kinds = _by_kind(self._kinds[alone:])
-        frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # a stable order: first come first
+        frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # stable: ties keep their order
         shown, hidden = cut(frequent, most - alone)
         grouped = [(self._example(names), *cells) for cells, names in shown]
         total = sum(len(names) for names in kinds.values())
@@ -115,7 +115,7 @@ class Section:
 
 
 def _by_kind(kinds: Sequence[Kind]) -> Mapping[tuple[str, ...], list[str]]:
-    """Return the names of each kind, in the order in which kinds come first."""
+    """Return the names of each kind, in order of first appearance."""
     grouped: dict[tuple[str, ...], list[str]] = {}
     for kind in kinds:
         grouped.setdefault(kind.cells, []).extend(kind.names)

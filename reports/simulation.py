@@ -1,4 +1,4 @@
-"""A simulation for people: both schedulers side by side, and where a long run is."""
+"""The report and progress display of `kubestow simulate`."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -35,7 +35,7 @@ def _seconds(value: float | None) -> str:
 
 
 def outcome_rows(runs: Mapping[str, Any]) -> list[tuple[str, ...]]:
-    """Return the sums of a simulation: their name, and the value of each run."""
+    """Return each summary statistic's name and its value in each run."""
     return [(name, *(str(read(run)) for run in runs.values())) for name, read in _ROWS]
 
 
@@ -58,16 +58,16 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
 
 
 class SimulationProgress:
-    """Writes where a run is, once it takes long.
+    """Shows the progress of a long run.
 
     Parameters
     ----------
     file : text stream
         Usually stderr.
     name : str
-        What runs.
+        The name of the run.
     end : float
-        How far it goes (seconds of virtual time).
+        The run's duration in virtual seconds.
     """
 
     def __init__(self, file: IO[str], name: str, end: float) -> None:
@@ -90,6 +90,6 @@ class SimulationProgress:
         self._console.print(Text(line), end="\r" if terminal else "\n")
 
     def close(self) -> None:
-        """Take the live line away."""
+        """Clear the live line."""
         if self._console.is_terminal and self._next > self._start + _FIRST:
             self._console.print(Text(" " * 70), end="\r")

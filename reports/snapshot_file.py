@@ -1,4 +1,4 @@
-"""A snapshot as a file: a List as `kubectl get -o json` writes it, in gzip where its name says so."""
+"""Write a snapshot as a JSON List, gzipped if its name ends in .gz."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _PIECE: Final = 1 << 20
 
 
 class SnapshotFile:
-    """A list under construction, written as objects come.
+    """A streaming writer of a List.
 
     Parameters
     ----------
@@ -42,7 +42,7 @@ class SnapshotFile:
         self._write = write
 
     def add(self, item: Mapping[str, object]) -> None:
-        """Add an object, a line of its own."""
+        """Add an object on its own line."""
         self._write(_HEAD if self.number == 0 else b",\n")
         self._write(orjson.dumps(item))
         self.number += 1
@@ -54,9 +54,9 @@ class SnapshotFile:
 
 @contextmanager
 def snapshot_file(path: str) -> Iterator[SnapshotFile]:
-    """Open a list that stays only where nothing goes wrong before its end; `-` is standard output.
+    """Open a List that is kept only if the block succeeds; `-` is standard output.
 
-    What standard output has got cannot be taken back, so it gets nothing before the list is whole.
+    Standard output receives nothing until the List is complete.
 
     Raises
     ------
@@ -74,7 +74,7 @@ def snapshot_file(path: str) -> Iterator[SnapshotFile]:
 
 @contextmanager
 def _collected(file: OutputFile) -> Iterator[Callable[[bytes], object]]:
-    """Hold everything back until the end, what is large in a file without a name."""
+    """Buffer all output until the end, in a temporary file if it is large."""
     with SpooledTemporaryFile(_IN_MEMORY) as parts:
         yield parts.write
         parts.seek(0)
@@ -84,7 +84,7 @@ def _collected(file: OutputFile) -> Iterator[Callable[[bytes], object]]:
 
 @contextmanager
 def packed(path: str, file: OutputFile) -> Iterator[Callable[[bytes], object]]:
-    """Yield what writes to a file, in gzip where its name ends with .gz."""
+    """Yield a write function that compresses if the name ends in .gz."""
     if not path.endswith(".gz"):
         yield file.write_bytes
         return

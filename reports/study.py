@@ -1,4 +1,4 @@
-"""A study as a table for people, and as one line of CSV for each tier of each instance."""
+"""The report of `kubestow study`, and its CSV form."""
 
 import csv
 import io
@@ -23,7 +23,7 @@ _WORDS = ("instance", "greedy differs in", "")
 def study_report(study: Study, *, wide: bool = False) -> RenderableType:
     """Return the report of a study: a sentence, and a line for each instance.
 
-    A wide one has the pods that ran before and the baseline's seconds, too.
+    The wide form adds running pods and the baseline's time.
     """
     rows = [_row(item, wide) for item in study.instances]
     columns = (
@@ -54,7 +54,7 @@ def _given(study: Study) -> list[RenderableType]:
 
 
 def conclusion(study: Study) -> str:
-    """Return what a reader should remember of a study."""
+    """Return a one-sentence conclusion."""
     items = study.instances
     proven = sum(item.status == "OPTIMAL" for item in items)
     better = sum(item.first_difference is not None for item in items)
@@ -109,6 +109,6 @@ def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
 
 
 def _told(item: StudiedInstance) -> StudiedTier | None:
-    """Return the tier to show: where the schedulers differ, else the first that is not proven."""
+    """Return the first tier that differs, or else the first unproven one."""
     wanted = (t for t in item.tiers if t.name == item.first_difference)
     return next(wanted, next((t for t in item.tiers if not t.proven), None))

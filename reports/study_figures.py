@@ -1,6 +1,6 @@
-"""Figures of a study's statistics: time to proof, performance profiles, how far greedy is behind.
+"""Figures of a study: time to proof, performance profiles and greedy's gaps.
 
-Curves are the numbers of the document; nothing is smoothed, fitted or left out.
+Curves are drawn without smoothing.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def figure_of(report: StudyReport, name: str) -> Figure:
     Raises
     ------
     KubestowError
-        Where the study has nothing that it could show.
+        If the study has no data for the figure.
     """
     draw, shown, lacks = _all(report)[name]
     if not shown:
@@ -78,7 +78,7 @@ def profiles(report: StudyReport) -> Figure:
     longest = max((point.ratio for profile in report.profiles for point in profile.points), default=1.0)
     for profile in report.profiles:
         last = profile.points[-1].share if profile.points else 0.0
-        # The curve begins below at ratio 1, and stays where it ends.
+        # Extend the curve to 0 at ratio 1, and horizontally at its end.
         ratios = [1.0, *(point.ratio for point in profile.points), longest * 1.05]
         shares = [0.0, *(point.share for point in profile.points), last]
         axes.step(ratios, shares, where="post", label=f"{profile.variant} (n = {profile.n})")
@@ -96,7 +96,7 @@ def gaps(report: StudyReport) -> Figure:
     figure = empty(width=6.5, height=1.0 + 0.35 * len(behind))
     axes = figure.add_subplot()
     means = [gap.mean for gap in behind]
-    # A percentile interval of a few resamples may lie beside the mean.
+    # With few resamples, a percentile interval may exclude the mean.
     left = [math.nan if gap.low is None else max(0.0, gap.mean - gap.low) for gap in behind]
     right = [math.nan if gap.high is None else max(0.0, gap.high - gap.mean) for gap in behind]
     axes.errorbar(means, range(len(behind)), xerr=[left, right], fmt="o", color="#b8561c", capsize=3)

@@ -1,4 +1,4 @@
-"""What a session of a study says when it ends."""
+"""The closing summary of `kubestow study --into`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def session_report(session: StudySession) -> RenderableType:
-    """Return how far the folder is, and what reads it."""
+    """Return the run counts and the command that prints the statistics."""
     done = session.before + session.now
     parts = [f"{done} of {count(session.total, 'run')} done"]
     if session.before:

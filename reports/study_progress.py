@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from ..studies.rows import Solved
 
 _BETWEEN: Final = 15.0
-"""Seconds between two lines about runs that take long, where stderr is no terminal."""
+"""Seconds between lines about long runs if stderr is not a terminal."""
 
 
 class StudyProgress(Pace):
-    """A listener and context manager; on a terminal a block is renewed in place, elsewhere lines follow.
+    """A listener and context manager that shows a live block on a terminal.
 
-    Elsewhere there is a line for each run, and one now and then while runs take long.
+    Other streams get a line per run, and periodic lines during long runs.
 
     Parameters
     ----------
@@ -81,7 +81,7 @@ class StudyProgress(Pace):
 
 
 def line(study: Pace, run: Run, solved: Solved) -> str:
-    """Return what became of a run, and which one it is."""
+    """Describe a finished run."""
     first = solved.rows[0]
     told = f"failed: {first.error}" if first.status == ERROR else f"{first.status}, {first.seconds} s"
     return f"{study.done} of {study.total}: {run}: {told}"
@@ -96,7 +96,7 @@ def pace(study: Pace) -> str:
 
 
 def describe(study: Pace) -> str:
-    """Return where a study is: a line, and one for each worker."""
+    """Return a line of overall progress, and one per worker."""
     if not study.total:
         return "reading the study"
     lines = [f"{study.done} of {study.total} runs done; {pace(study)}"]

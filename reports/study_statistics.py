@@ -1,4 +1,4 @@
-"""The statistics of a study for people, papers and programs: tables, Markdown, LaTeX, CSV."""
+"""Render a study's statistics as tables, Markdown, LaTeX or CSV."""
 
 from __future__ import annotations
 

@@ -19,11 +19,11 @@ class Table(NamedTuple):
     Attributes
     ----------
     title, note : str
-        The note says what a reader has to know of the numbers; it may be empty.
+        The optional note explains the numbers.
     columns : sequence of str
     rows : sequence of sequences of str
     words : int
-        How many of the first columns are words; the others are numbers.
+        The number of leading text columns; the rest are numeric.
     """
 
     title: str
@@ -34,7 +34,7 @@ class Table(NamedTuple):
 
 
 def conclusion(report: StudyReport) -> str:
-    """Return what a reader should remember of a study."""
+    """Return a one-sentence conclusion."""
     findings = "".join(f"{_finding(report, name)}; " for name in _scored(report))
     words = f"{report.study}: {findings}{report.done} of {count(report.planned, 'run')} done"
     if report.failed:

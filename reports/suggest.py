@@ -1,4 +1,4 @@
-"""The answer of `kubestow suggest` as a person reads it: what to change, at which price, and how."""
+"""The report of `kubestow suggest`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _STYLES = {"placed": "green", "suggestions": "yellow"}
 
 
 def suggest_report(document: SuggestDocument) -> RenderableType:
-    """Return the report: for each pod or group the steps, what becomes of it, and the commands."""
+    """Return the steps, outcome and commands for each pod or group."""
     if not document.answers:
         text = "no pod is left unscheduled" + (
             "" if document.status == "OPTIMAL" else " by the best plan found"

@@ -1,4 +1,4 @@
-"""The files of a suite as text: the suite, and what is known of its rounds (docs/regress.md)."""
+"""Serialise a suite and its best-known values (docs/regress.md)."""
 
 from __future__ import annotations
 
@@ -58,5 +58,5 @@ def _cell(name: str, value: Any) -> str:
 
 
 def _quoted(text: str) -> str:
-    """Return a text in quotation marks, in one line."""
+    """Quote a string on one line."""
     return yaml.safe_dump(text, default_style='"', width=sys.maxsize).strip()

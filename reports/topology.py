@@ -1,6 +1,6 @@
-"""The racks as a picture: a box for each domain, a line for each node, a letter for each pod group.
+"""A topology diagram: a box per domain, a line per node and a letter per pod group.
 
-What is large becomes a table with a row for each domain.
+Large clusters get a table with a row per domain instead.
 """
 
 from collections import Counter
@@ -29,7 +29,7 @@ from .plan import headline, left_out
 from .view import EVERYTHING, View
 from .words import listed
 
-#: What fits on a few screens; beyond it a domain is a row and its nodes are counted.
+#: Above these sizes, each domain becomes one table row.
 MOST_DOMAINS: Final = 32
 MOST_NODES: Final = 128
 
@@ -56,11 +56,11 @@ _MEANINGS: Final = {
 }
 
 Symbol = tuple[str, str]
-"""What is drawn, and its style."""
+"""A symbol and its style."""
 
 
 def topology_report(plan: Plan, topology: Topology, view: View = EVERYTHING) -> RenderableType:
-    """Return the picture of a plan: headline, domains, pod groups, what the signs mean, pods left out."""
+    """Return a plan's headline, diagram, pod groups, legend and unscheduled pods."""
     signs = _Signs(topology.groups)
     large = len(topology.domains) > MOST_DOMAINS or sum(len(d.nodes) for d in topology.domains) > MOST_NODES
     return Group(
@@ -74,7 +74,7 @@ def topology_report(plan: Plan, topology: Topology, view: View = EVERYTHING) -> 
 
 
 class _Signs:
-    """How pods and devices are drawn; remembers what was."""
+    """Draws pods and devices, and records the symbols used for the legend."""
 
     def __init__(self, groups: Sequence[SeatedGroup]) -> None:
         self.letters = {group.pod_group: _letter(k) for k, group in enumerate(groups)}
@@ -191,7 +191,7 @@ def _lines(domain: SeatingDomain, signs: _Signs) -> RenderableType:
 
 
 def _paragraphs(domain: SeatingDomain, signs: _Signs) -> RenderableType:
-    """Draw each node's name in a line, and below it what is there."""
+    """Draw each node's name, with its contents on the next line."""
     table = Table.grid()
     table.add_column(no_wrap=True)
     for node in domain.nodes:
@@ -223,7 +223,7 @@ def _heading(key: str | None, domain: SeatingDomain) -> Text:
 
 
 def _in_order(pods: Sequence[SeatedPod]) -> list[SeatedPod]:
-    """Group by group, then the other pods, then those that left."""
+    """Draw group members first, then other pods, then victims."""
     return sorted(pods, key=lambda p: (p.state == "evicted", p.pod_group is None, p.pod_group or "", p.state))
 
 

@@ -1,4 +1,4 @@
-"""Report of the greedy baseline's cycles, of pods and of groups: what went where, and why not elsewhere."""
+"""The report of `kubestow trace`."""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -58,14 +58,14 @@ def _score(cycle: Mapping[str, Any]) -> str:
 
 
 def _kind(cycle: Mapping[str, Any]) -> str:
-    """Why a cycle ended so, in what many cycles have in common."""
+    """Return a cycle's reason in a form that similar cycles share."""
     if cycle["result"] == "unschedulable":
         return reason(_said(cycle))
     return "evicts pods" if cycle.get("victims") else ""
 
 
 def _said(cycle: Mapping[str, Any]) -> str:
-    """Why the cycle ended so: the message, the victims, or how many nodes each plugin ruled out."""
+    """Return a cycle's message, victims, or rejected node counts by plugin."""
     if cycle["result"] == "unschedulable":
         return str(cycle.get("message", ""))
     victims = cycle.get("victims") or []

@@ -1,4 +1,4 @@
-"""An upgrade of kube-scheduler: which pods start, wait, move, or are evicted, and which tier tells it."""
+"""The report of `kubestow compare --against`."""
 
 from collections import Counter
 from typing import Final
@@ -20,11 +20,11 @@ _MEANING: Final[dict[PodChange, tuple[str, str]]] = {
     "evicted": ("be evicted", "is evicted only after the upgrade"),
     "spared": ("be spared", "is evicted only before the upgrade"),
 }
-"""What becomes of a pod, as a verb and as a remark."""
+"""Each effect on a pod, worded for the summary and for the table."""
 
 
 def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
-    """Return the report of an upgrade: both releases in a line, what changes, tiers, pods."""
+    """Return both summaries, the conclusion, the tiers and the pods that differ."""
     old, new = f"kube-scheduler {upgrade.kube_version}", f"kube-scheduler {upgrade.against}"
     parts: list[RenderableType] = [
         Text(upgrade.before.instance, style="bold"),
@@ -38,7 +38,7 @@ def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
 
 
 def what_changes(upgrade: Upgrade) -> str:
-    """Return the sentence that a reader should remember of this upgrade."""
+    """Return a one-sentence conclusion."""
     if not upgrade.pods:
         return "The upgrade changes nothing here: every pod has the same outcome."
     numbers = Counter(pod.change for pod in upgrade.pods)

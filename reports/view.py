@@ -1,6 +1,6 @@
-"""Which pods of an answer have rows in its tables, and what stands beside their names.
+"""Row filters and extra columns for tables of pods.
 
-The round itself stays whole, and so do its counts: a view is about rows of pods and nothing else.
+A view affects only rows, never the round or its totals.
 """
 
 from collections.abc import Iterable, Mapping
@@ -23,22 +23,22 @@ _ABOUT: Final = ("priority", "class", "requests")
 
 @dataclass(frozen=True, kw_only=True)
 class View:
-    """What a person wants to see.
+    """The pods and columns to show.
 
     Attributes
     ----------
     pods, nodes : mapping
         Those of the input, by key and by name.
     namespace : str or None
-        The only one whose pods have rows.
+        Show only pods of this namespace.
     selector : CompiledSelector or None
-        What labels of pods with rows satisfy.
+        Show only pods that match.
     wide : bool
         Whether priorities, requests, zones and the like are shown.
     whole : bool
-        Whether lists of names are whole, however long.
+        Whether lists of names are never truncated.
     gates : FeatureGates
-        The release's gates, which decide what a resizing pod holds.
+        The release's feature gates, which determine a resizing pod's requests.
     """
 
     pods: Mapping[str, Pod] = field(default_factory=dict)
@@ -59,20 +59,20 @@ class View:
         return self.selector.matches({} if pod is None else pod.metadata.labels)
 
     def shows_namespace(self, key: str) -> bool:
-        """Whether an object that is no pod, such as a group or a claim, has a row."""
+        """Whether another namespaced object, such as a group or a claim, has a row."""
         return self.namespace is None or key.partition("/")[0] == self.namespace
 
     def shown(self, keys: Iterable[str]) -> list[str]:
-        """Return the pods that have rows, of some."""
+        """Filter pod keys to those that have rows."""
         return [key for key in keys if self.shows(key)]
 
     def listed(self, names: Iterable[str], limit: int = 6) -> str:
-        """Join names with commas; where lists may be cut, those beyond `limit` are only counted."""
+        """Join names with commas, truncated to `limit` unless the view is whole."""
         return ", ".join(names) if self.whole else listed(names, limit)
 
     @property
     def filter(self) -> str:
-        """Which pods have rows, in words; empty for all."""
+        """A description of the filter; empty if there is none."""
         parts = [] if self.namespace is None else [f"in namespace {self.namespace}"]
         if self.selector is not None:
             parts.append("with " + ",".join(condition(item) for item in self.selector.requirements))
@@ -80,32 +80,32 @@ class View:
 
     @property
     def remark(self) -> list[RenderableType]:
-        """The line that says that there are rows of some pods only, while counts are of all."""
+        """A reminder that rows are filtered but totals are not."""
         return (
             [Text(f"(showing pods {self.filter}; totals include all pods)", style="dim")]
             if self.filter
             else []
         )
 
-    # -- what stands beside a name in wide tables; nothing in others --
+    # -- extra columns of wide tables --
 
     @property
     def about_pod(self) -> tuple[str, ...]:
-        """Headings of what is said about a pod."""
+        """Headings of the extra pod columns."""
         return _ABOUT if self.wide else ()
 
     @property
     def numbers(self) -> tuple[int, ...]:
-        """Which column is on the right of a table whose first column is a pod and what is said about it."""
+        """The right-aligned extra column of a table that starts with a pod."""
         return (1,) if self.wide else ()
 
     @property
     def about_node(self) -> tuple[str, ...]:
-        """Headings of what is said about a node."""
+        """Headings of the extra node columns."""
         return ("zone",) if self.wide else ()
 
     def of_pod(self, key: str) -> tuple[str, ...]:
-        """Return a pod's priority, its class and what it requests."""
+        """Return a pod's priority, priority class and requests."""
         if not self.wide:
             return ()
         pod = self.pods.get(key)
@@ -124,4 +124,4 @@ class View:
 
 
 EVERYTHING: Final = View()
-"""All pods, with no more than their names."""
+"""The default view: all pods, without extra columns."""

@@ -1,4 +1,4 @@
-"""What if: the round before and after changes, as one table of all scenarios and the details of each."""
+"""The report of `kubestow what-if`."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -33,7 +33,7 @@ _ORDER: Final = {fate: number for number, fate in enumerate(_MEANING)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
-    """Return the report: all rounds as one table, then what each scenario changes, its tiers and its pods."""
+    """Return a table of all rounds, then each scenario's changes, tiers and pods."""
     parts: list[RenderableType] = [
         Text(answer.instance, style="bold"),
         Text(f"  {_headline(answer)}", style="bold"),
@@ -94,7 +94,7 @@ def _scenario(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
 
 
 def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
-    """Return what the changes do to the cluster before anything is scheduled."""
+    """Describe a scenario's direct effects, before scheduling."""
     made_again = [item.pod for item in scenario.made_again]
     rows = (
         ("new nodes", scenario.new_nodes),
@@ -162,7 +162,7 @@ def _values(value: TierValue | None) -> tuple[Text, Text, Text]:
 
 
 def changed(scenario: WhatIfScenario) -> list[WhatIfPod]:
-    """Return the pods with another fate in the optimum, those that only are elsewhere last."""
+    """Return the pods affected in the optimum, with those that only change nodes last."""
     return _sorted(scenario.pods)
 
 
@@ -171,7 +171,7 @@ def _sorted(pods: Iterable[WhatIfPod]) -> list[WhatIfPod]:
 
 
 def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
-    """Return the pods with another fate in the optimum, and those that greedy treats in yet another way."""
+    """List the pods affected in the optimum, and those affected differently with greedy."""
     optimal = {*scenario.pods}
     greedy = _sorted(pod for pod in scenario.greedy_pods if pod not in optimal)
     return [

@@ -1,4 +1,4 @@
-"""The answer to `explain --why` as a person reads it: one sentence, then what it rests on."""
+"""The report of `kubestow explain --why`."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def why_report(document: Mapping[str, Any]) -> RenderableType:
 
 
 def headline(document: Mapping[str, Any]) -> str:
-    """Return an answer in one line: what is proven about whom, and the sentence that it rests on."""
+    """Return the verdict and its reason in one line."""
     match document["answer"]:
         case "placed":
             sentence = ""
@@ -117,7 +117,7 @@ def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _paying(document: Mapping[str, Any]) -> str:
-    """Return who pays for a placement, in a sentence."""
+    """Name the pods that a placement displaces."""
     left, evicted = document["leftOut"], document["evicted"]
     paying = []
     if left:
@@ -128,7 +128,7 @@ def _paying(document: Mapping[str, Any]) -> str:
 
 
 def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
-    """Return what the placement costs, and how far that is proven."""
+    """Describe the cost of the placement and its proof status."""
     if tier is None and status == "OPTIMAL":
         return "No tier gets worse: an equally good plan places it instead."
     if tier is None:
@@ -142,7 +142,7 @@ def _difference(status: str, tier: Mapping[str, Any] | None) -> str:
 
 
 def place_found(document: Mapping[str, Any]) -> str:
-    """Return what is known as soon as there is a place, in one line."""
+    """Describe a placement whose cost is not yet known."""
     return f"{_name(document)} {_verdict(document)}: {_place(document)}"
 
 
@@ -175,7 +175,7 @@ def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _others(document: Mapping[str, Any]) -> list[RenderableType]:
-    """Show further minimal sets of rules, where they were asked for."""
+    """Show further minimal sets of rules, if requested."""
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
         rows = [(row["text"], row["object"], _without(row)) for row in other["core"]]
@@ -200,7 +200,7 @@ def _without(row: Mapping[str, Any]) -> str:
 
 
 def _headline(document: Mapping[str, Any]) -> str:
-    """Return the one sentence: the sum where there is one, else the rules."""
+    """Summarise the counting proof if there is one, or else the rules."""
     core, proof = document["core"], document["proof"]
     if proof["kind"] == "counting" and (sentence := _sum(core, proof)):
         return sentence
@@ -226,7 +226,7 @@ def _sentence(core: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _fewest(row: Mapping[str, Any]) -> str:
-    """Return where a spread constraint counts fewest now; empty for other rules."""
+    """Name a spread constraint's minimum domains; empty for other rules."""
     counts = row.get("counts")
     if counts is None:
         return ""
@@ -236,7 +236,7 @@ def _fewest(row: Mapping[str, Any]) -> str:
 
 
 def _sum(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
-    """Return `12 cpu wanted, 8 can ever be free on the 3 nodes that ...`; empty without an amount."""
+    """Compare the request with the capacity that can be freed; empty without amounts."""
     short = [row for row in proof["nodes"] if "free" in row]
     if not short:
         return ""

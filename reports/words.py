@@ -1,4 +1,4 @@
-"""The words that tables and messages share: lists cut short, counts with their noun, text made visible."""
+"""Text helpers: truncated lists, plurals and escaping."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -7,7 +7,7 @@ from typing import Final, TypeVar
 T = TypeVar("T")
 
 _COUNTED: Final = re.compile(r"(?<=: |, )\d+ ")
-"""How many nodes give a reason, in kube-scheduler's messages."""
+"""Matches the node counts in kube-scheduler's messages."""
 
 
 def count(number: int, noun: str) -> str:
@@ -16,7 +16,7 @@ def count(number: int, noun: str) -> str:
 
 
 def listed(items: Iterable[str], limit: int = 6) -> str:
-    """Join names with commas; where there are more than `limit`, the last ones are only counted."""
+    """Join names with commas, and count those beyond `limit`."""
     names = list(items)
     if len(names) <= limit:
         return ", ".join(names)
@@ -24,17 +24,17 @@ def listed(items: Iterable[str], limit: int = 6) -> str:
 
 
 def cut(rows: Sequence[T], limit: int) -> tuple[Sequence[T], int]:
-    """Return the first rows and how many are left out; a table is not cut for the sake of one row."""
+    """Return the first rows and the number omitted, which is never 1."""
     if len(rows) <= limit + 1:
         return rows, 0
     return rows[:limit], len(rows) - limit
 
 
 def reason(message: str) -> str:
-    """Return kube-scheduler's message without its counts of nodes: what equal reasons have in common."""
+    """Remove the node counts from kube-scheduler's message, so that equal reasons compare equal."""
     return _COUNTED.sub("", message)
 
 
 def shown(text: str) -> str:
-    """Return text in which all but ends of lines can be seen: other characters are spelled out."""
+    """Escape all unprintable characters except newlines."""
     return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in text)

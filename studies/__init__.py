@@ -1,1 +1,1 @@
-"""Studies that survive: a file says what is run, a folder keeps each run when it is done."""
+"""Resumable studies: a file defines the runs, and a folder stores their results."""

@@ -1,4 +1,4 @@
-"""Many instances, each solved by both schedulers: several at a time, here or on a Dask cluster."""
+"""Solve many instances with both schedulers, in parallel locally or on Dask."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ def study(
 ) -> Study:
     """Solve instances and tabulate the results.
 
-    Whatever happens to one of them (it is refused, its process is killed), the rows of the others are there.
+    An instance that is refused, or whose process is killed, does not affect the others.
 
     Parameters
     ----------
     snapshots : sequence of Snapshot or StudiedInstance
-        The latter stands for itself: an instance that could not be read.
+        A `StudiedInstance` is the error row of an instance that could not be loaded.
     options : SolveOptions
         `workers` instances are solved at a time, each with one thread; a single instance gets all of them.
         `time_limit` is for each instance.
     watch : callable
         Called with each instance when it is done.
     stopped : callable
-        Whether no further instance is to be begun.
+        Whether to stop starting instances.
     scheduler : ExternalScheduler, optional
         A third scheduler to score.
     """
@@ -96,7 +96,7 @@ def _solve(
     scheduler: ExternalScheduler | None = None,
 ) -> StudiedInstance:
     """Solve one instance; the function that engines run."""
-    load_solver()  # on a worker of Dask's it would take of the first instance's time
+    load_solver()  # keep the import out of the first instance's time on a Dask worker
     try:
         if scheduler is None:
             comparison = compared(*solve_both(snapshot, options))

@@ -1,4 +1,4 @@
-"""Files that survive a crash at any moment, and a lock that does not."""
+"""Crash-safe files, and a folder lock that a crash releases."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ LOCK: Final = ".lock"
 
 
 def write(path: Path, content: bytes) -> None:
-    """Write a file that is there whole or not at all, and still there after a power cut.
+    """Write a file atomically and durably.
 
-    It is written beside its place, forced to the disk, renamed, and the folder's entry forced to the disk.
+    The data goes to a temporary file, which is synced and renamed; then the folder is synced.
 
     Raises
     ------
     KubestowError
-        Where it cannot be written.
+        If it cannot be written.
     """
     draft = path.with_name(f".{path.name}{_DRAFT}")
     try:
@@ -41,13 +41,13 @@ def write(path: Path, content: bytes) -> None:
 
 
 def sweep(folder: Path) -> None:
-    """Take away what writers that were killed left behind."""
+    """Remove temporary files left by killed writers."""
     for draft in folder.glob(f".*{_DRAFT}"):
         draft.unlink(missing_ok=True)
 
 
 def _settle(folder: Path) -> None:
-    """Force a folder's entries to the disk, where the system can."""
+    """Sync a folder, if the system supports it."""
     if os.name == "nt":
         return
     entry = os.open(folder, os.O_RDONLY)
@@ -59,15 +59,14 @@ def _settle(folder: Path) -> None:
 
 @contextmanager
 def locked(folder: Path) -> Iterator[None]:
-    """Hold a folder for this process alone; the lock ends with the process, however that ends.
+    """Lock a folder until the block or the process ends.
 
-    It is a lock of the process, which processes that it starts do not inherit: a worker that outlives a kill
-    of its parent keeps nobody out.
+    Child processes do not inherit the lock, so an orphaned worker does not keep it.
 
     Raises
     ------
     KubestowError
-        Where another process holds it, or the system has no such locks.
+        If another process holds the lock, or the system has no POSIX locks.
     """
     try:
         import fcntl

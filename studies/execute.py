@@ -1,4 +1,4 @@
-"""The runs of a plan that are not done yet: several at a time, each durable before it is told."""
+"""Execute a study's remaining runs in parallel, saving each before it is reported."""
 
 from __future__ import annotations
 
@@ -22,27 +22,27 @@ if TYPE_CHECKING:
 
 
 class Listener(Protocol):
-    """What hears how far a study is."""
+    """Receives the progress of a study."""
 
     def begin(self, total: int, before: int) -> None:
-        """Hear how many runs there are, and how many were done before."""
+        """Receive the total number of runs and the number already finished."""
 
     def started(self, run: Run) -> None:
-        """Hear that a worker has begun a run."""
+        """Receive the start of a run."""
 
     def finished(self, run: Run, solved: Solved) -> None:
-        """Hear that a run is done and kept."""
+        """Receive a finished and saved run."""
 
 
 class Executed(NamedTuple):
-    """What became of a plan.
+    """The run counts of a session.
 
     Attributes
     ----------
     total, before, now : int
-        Runs of the plan; those that were done when this began; those that were done since.
+        All runs, those finished before this session, and those finished in it.
     failed : int
-        Of all that are done, those that ended with an error.
+        Finished runs that ended with an error.
     interrupted : bool
         Whether runs are left because of Ctrl-C.
     """
@@ -64,18 +64,18 @@ def execute(
     *,
     retry_errors: bool = False,
 ) -> Executed:
-    """Do the runs of a plan that its folder does not have.
+    """Execute the runs that the folder lacks.
 
     Parameters
     ----------
     options : SolveOptions
-        `workers`, `engine` and `dask` alone: how many runs go on at a time, and where.
+        Only `workers`, `engine` and `dask` are used.
     work : callable
-        Does a run: `solving.solve_run`.
+        Executes one run: `solving.solve_run`.
     stopped : callable
-        Whether no further run is to be begun.
+        Whether to stop starting runs.
     retry_errors : bool
-        Whether runs that failed are done again.
+        Whether to repeat failed runs.
     """
     done = folder.done(errors=not retry_errors)
     waiting = [run for run in runs if run.id not in done]

@@ -1,4 +1,4 @@
-"""The folder of a study: what it is, and a part for each run that is done.
+"""A study folder: its manifest, and a part file for each finished run.
 
 ::
 
@@ -6,8 +6,8 @@
     DIR/runs/<id>.parquet     a run that is done, all its rows
     DIR/runs/all-<n>.parquet  runs of earlier sessions, put together so that there are few files
 
-A part is durable before its run is told to be done. Parts of one run are equal wherever it comes twice, which
-is so only after a kill between putting together and taking away; the later one counts.
+A part is durable before its run is reported. A kill during compaction can leave identical copies of a run;
+the later one is used.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _LAYOUT: Final = 1
 
 
 class StudyFolder:
-    """A study's folder as it is read.
+    """Read access to a study folder.
 
     Parameters
     ----------
@@ -47,7 +47,7 @@ class StudyFolder:
     Raises
     ------
     InputError
-        Where it holds no study.
+        If it holds no study.
     """
 
     def __init__(self, path: str | Path) -> None:
@@ -69,12 +69,12 @@ class StudyFolder:
 
     @property
     def versions(self) -> dict[str, str]:
-        """The versions that wrote to the folder last. Each row names its own."""
+        """The versions that last wrote the folder. Each row also records its own."""
         return dict(self._known["versions"])
 
     @property
     def weights(self) -> dict[str, str]:
-        """What each variant weights placed pods by."""
+        """The `weightBy` of each variant."""
         return {
             each["name"]: each.get("weightBy", "pods") for each in self._known["study"].get("variants", ())
         }
@@ -85,12 +85,12 @@ class StudyFolder:
         return self.manifest
 
     def rows(self) -> dict[str, list[StudyRow]]:
-        """Return the rows of each run that is done, by id; runs of earlier plans among them.
+        """Return the rows of each finished run by id, including runs no longer in the study.
 
         Raises
         ------
         InputError
-            Where a part cannot be read.
+            If a part cannot be read.
         """
         while True:
             found: dict[str, list[StudyRow]] = {}
@@ -98,7 +98,7 @@ class StudyFolder:
                 for part in self._parts():
                     found |= self._of_part(part)
             except FileNotFoundError:
-                continue  # whoever writes the folder has put its parts together meanwhile
+                continue  # a writer has compacted the parts meanwhile
             return found
 
     def _of_part(self, part: Path) -> dict[str, list[StudyRow]]:
@@ -120,27 +120,27 @@ class StudyFolder:
         return [row for run in self.planned for row in found.get(run, ())]
 
     def _parts(self) -> list[Path]:
-        """Return the files of rows: those put together first, older before newer."""
+        """Return the part files: compacted ones first, oldest first."""
         files = list((self.path / _RUNS).glob(f"[!.]*.{self.form}"))
         together = [file for file in files if file.name.startswith(_TOGETHER)]
         return [*sorted(together, key=_number), *sorted(set(files) - set(together))]
 
 
 class StudyWriter(StudyFolder):
-    """A study's folder as it is written; `writing` opens one."""
+    """Write access to a study folder; `writing` opens one."""
 
     def add(self, rows: Sequence[StudyRow]) -> None:
-        """Keep a run: when this returns, nothing short of a broken disk loses it.
+        """Save a run durably.
 
         Raises
         ------
         KubestowError
-            Where it cannot be written.
+            If it cannot be written.
         """
         write(self.path / _RUNS / f"{rows[0].run}.{self.form}", encode(rows, self.form))
 
     def put_together(self) -> None:
-        """Make one file of all parts; where this is killed, what is there twice is the same."""
+        """Compact all parts into one file. A kill leaves only identical duplicates."""
         parts = self._parts()
         if len(parts) < 2:
             return
@@ -151,7 +151,7 @@ class StudyWriter(StudyFolder):
             part.unlink()
 
     def done(self, *, errors: bool) -> set[str]:
-        """Return the ids of the runs that are done; `errors` says whether those that failed are."""
+        """Return the ids of the finished runs, including failed ones if `errors` is set."""
         return {
             run for run, rows in self.rows().items() if errors or not any(row.status == ERROR for row in rows)
         }
@@ -167,20 +167,19 @@ def writing(
     *,
     resume: bool = False,
 ) -> Iterator[StudyWriter]:
-    """Open a folder to write a study into, for this process alone: a new one, or one that was begun.
+    """Lock and open a new or existing study folder.
 
-    A study that has changed goes on in the same folder: runs that are still part of it are not run again.
+    An edited study continues in the same folder and keeps its unchanged runs.
 
     Parameters
     ----------
     resume : bool
-        Whether the study has to be begun already, possibly by other versions.
+        Require an existing study, and accept one started by other versions.
 
     Raises
     ------
     KubestowError
-        Where the folder holds something else, is written by another process, or was begun with other versions
-        or another format.
+        If the folder holds other files, is locked, or was started with other versions or another format.
     """
     place = Path(path)
     require(form)

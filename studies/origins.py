@@ -1,7 +1,6 @@
-"""An instance of a study: where it comes from, and how a run reads it there.
+"""The sources of a study's instances.
 
-An instance is read when it is planned, for its hash, and when it is run; a run solves what its own reading
-has hashed, and refuses what is not what was planned.
+An instance is hashed when the study is planned and again when it runs. A run refuses a changed input.
 """
 
 from __future__ import annotations
@@ -40,15 +39,15 @@ class Origin(Protocol):
         """Return a copy that holds the contents of its files, for a worker on another machine."""
 
     def definition(self) -> dict[str, Any]:
-        """Return what makes it this instance beside its name and its hash, as a JSON value."""
+        """Return the JSON value that identifies the instance, apart from its name and hash."""
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
-        """Read the instance: its snapshot, and the hash of what it was read from.
+        """Return the snapshot and the hash of its input.
 
         Raises
         ------
         InputError
-            Where it cannot be read.
+            If it cannot be read.
         """
 
 
@@ -59,12 +58,11 @@ class Instance:
     Attributes
     ----------
     name : str
-        As the study file spells it; of a generated one the generator, its arguments and its seed.
+        As written in the study file; for a generated one, the generator, arguments and seed.
     family : str
     origin : Origin
     digest : str
-        SHA-256 of what it is read from when the study is planned; empty where it cannot be read, or is
-        generated.
+        SHA-256 of the input at planning time; empty if it is unreadable or generated.
     """
 
     name: str
@@ -73,24 +71,24 @@ class Instance:
     digest: str = ""
 
     def definition(self) -> dict[str, Any]:
-        """Return what makes it this instance, as a JSON value."""
+        """Return the JSON value that identifies the instance."""
         if isinstance(self.origin, Generated):
             return self.origin.definition()
         return {"name": self.name, "sha256": self.digest, **self.origin.definition()}
 
 
 def beside(file: str, path: str) -> str:
-    """Return a path of a study file from where kubestow runs."""
+    """Resolve a path that is relative to the study file."""
     return str(Path(file).parent / path) if file != "-" else path
 
 
 def there(file: str, field: str, path: str) -> str:
-    """Return a file or folder that a study file names, from where kubestow runs.
+    """Resolve a file or folder that a study file names, and require it to exist.
 
     Raises
     ------
     InputError
-        Where there is none, naming the field.
+        If it does not exist.
     """
     found = beside(file, path)
     if not Path(found).exists():
@@ -99,7 +97,7 @@ def there(file: str, field: str, path: str) -> str:
 
 
 def digest_of(contents: Iterable[tuple[str, bytes]]) -> str:
-    """Return SHA-256 of the contents of files, in their order; their names play no part."""
+    """Return the SHA-256 of the files' contents in order, ignoring their names."""
     return combined(hashlib.sha256(content).digest() for _, content in contents)
 
 
@@ -113,7 +111,7 @@ def combined(digests: Iterable[bytes]) -> str:
 
 @dataclass(frozen=True)
 class Files:
-    """A file, or a folder with all that is in it."""
+    """A file or folder of manifests."""
 
     path: str
     contents: Contents = ()
@@ -123,7 +121,7 @@ class Files:
         return replace(self, contents=tuple(read_files([self.path])))
 
     def definition(self) -> dict[str, Any]:
-        """Nothing beside name and hash."""
+        """Return nothing: the name and hash suffice."""
         return {}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
@@ -134,7 +132,7 @@ class Files:
 
 @dataclass(frozen=True)
 class Generated:
-    """A round of a generator; `arguments` are its knobs, the seed among them."""
+    """A generated round; `arguments` are its parameters, including the seed."""
 
     generator: str
     arguments: tuple[tuple[str, int | float | str], ...]
@@ -148,7 +146,7 @@ class Generated:
         return {"generate": self.generator, "with": dict(self.arguments)}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
-        """Make it; its hash is that of its objects."""
+        """Generate the round and hash its objects."""
         arguments: dict[str, Any] = dict(self.arguments)
         objects = generate(self.generator, **arguments)
         return snapshot_of(objects, name=name, feature_gates=gates), digest_of([("", orjson.dumps(objects))])
@@ -194,7 +192,7 @@ class OfTrace:
             return replace(self, trace=file.read(), contents=tuple(read_files(self.cluster.paths)))
 
     def definition(self) -> dict[str, Any]:
-        """Return the time, and what the cluster has beside its files."""
+        """Return the time and the cluster's inline settings."""
         return {"at": self.at, "objects": list(self.cluster.objects)}
 
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:

@@ -1,4 +1,4 @@
-"""How far a study is: what each worker does, the rate, the time left."""
+"""Study progress: worker activity, rate and remaining time."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ class Pace:
     total, before, now : int
         Runs of the plan, done before, done since.
     workers : dict
-        By the number of a worker, from 1 on: its run, and when it began. A run's worker is the lowest that is
-        free.
+        Each busy worker's run and start time, by number from 1. A run takes the lowest free number.
     """
 
     clock: Callable[[], float] = time.monotonic
@@ -58,11 +57,11 @@ class Pace:
 
     @property
     def rate(self) -> float | None:
-        """Runs a second since this run began; None before the first is done."""
+        """Runs per second in this session; None until one has finished."""
         seconds = self.clock() - self._since
         return self.now / seconds if self.now and seconds > 0 else None
 
     @property
     def left(self) -> float | None:
-        """Seconds to the end at this rate; None where there is no rate yet."""
+        """Estimated seconds remaining; None if there is no rate yet."""
         return None if self.rate is None else (self.total - self.done) / self.rate

@@ -1,4 +1,4 @@
-"""Rows as bytes of a file: Parquet, or CSV where it is asked for."""
+"""Encode rows as Parquet or CSV."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def encode(rows: Sequence[StudyRow], form: Format) -> bytes:
     Raises
     ------
     KubestowError
-        Where Parquet is wanted and pyarrow is not installed.
+        If Parquet is requested and pyarrow is not installed.
     """
     documents = [row.model_dump(by_alias=True) for row in rows]
     if form == "parquet":
@@ -38,7 +38,7 @@ def encode(rows: Sequence[StudyRow], form: Format) -> bytes:
         parquet.write_table(arrow.Table.from_pylist(documents, schema=_schema()), target)
         return target.getvalue()
     text = io.StringIO(newline="")
-    # Names may hold ends of lines of any sort, which are kept within quotes alone.
+    # Quoting preserves any kind of newline in names.
     writer = csv.writer(text, lineterminator="\n", quoting=csv.QUOTE_NONNUMERIC)
     writer.writerow(COLUMNS)
     writer.writerows([cell(document[column]) for column in COLUMNS] for document in documents)
@@ -53,7 +53,7 @@ def decode(content: bytes, form: Format) -> list[StudyRow]:
     KubestowError
         As `encode`.
     ValueError
-        For anything else; pyarrow's and pydantic's errors are such.
+        If the data is invalid; includes pyarrow's and pydantic's errors.
     """
     if form == "parquet":
         _, parquet = _arrow()
@@ -69,12 +69,12 @@ def decode(content: bytes, form: Format) -> list[StudyRow]:
 
 
 def require(form: Format) -> None:
-    """Require what a format needs.
+    """Require the package that a format needs.
 
     Raises
     ------
     KubestowError
-        Where it is not installed.
+        If it is not installed.
     """
     if form == "parquet":
         _arrow()

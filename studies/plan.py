@@ -1,4 +1,4 @@
-"""The plan of a study: its runs in a fixed order, each with an id that says what it is."""
+"""The runs of a study, in a fixed order and with content-based ids."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ..models.inputs.study_file import OwnScheduler, StudyFile, Variant
 
 _LENGTH: Final = 24
-"""Hexadecimal digits of an id: 96 bits, so that a billion runs do not meet by accident."""
+"""Hexadecimal digits of an id. 96 bits make collisions among a billion runs negligible."""
 
 _OPTIMAL: Final = "optimal"
 
@@ -59,7 +59,7 @@ class Run:
     Attributes
     ----------
     id : str
-        Hash of all that defines it: a run with the same id has the same input and the same question.
+        A hash of the run's input and settings.
     seed : int or None
         None for greedy.
     time_limit : float
@@ -77,7 +77,7 @@ class Run:
     external: External | None = None
 
     def __str__(self) -> str:
-        """Return the run in a few words."""
+        """Describe the run briefly."""
         seed = "" if self.seed is None else f", seed {self.seed}"
         return f"{self.instance.name} ({self.scheduler}, {self.conditions.variant.name}{seed})"
 
@@ -88,8 +88,8 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
     Raises
     ------
     InputError
-        Where the study names what is not there, or files of a variant cannot be read. An instance that is
-        there and cannot be read is left to its runs.
+        If a named file is missing, or a variant's files are unreadable. An unreadable instance fails only its
+        own runs.
     """
     variants = [
         _conditions(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)

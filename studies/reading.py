@@ -1,4 +1,4 @@
-"""A study file from where it is: one line for what is wrong with it."""
+"""Read and validate a study file."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     Raises
     ------
     InputError
-        For anything that is none.
+        If it is not a valid study file.
     """
     file, document = load_document(path, "a study", "one study file")
     raw = _plain(document)
@@ -58,7 +58,7 @@ def _plain(value: Any, key: str = "") -> Any:
 
 
 def is_study(path: str | Path) -> bool:
-    """Whether a file is one of a study, right or wrong: a map that has instances."""
+    """Whether a file looks like a study file, valid or not: a map with `instances`."""
     try:
         raw = the_document(*read_file(path, "one study file"), "a study")
     except InputError:
@@ -75,7 +75,7 @@ _PARTS: Final[Mapping[str, type[StudyPart]]] = {
 
 
 def _known(steps: tuple[int | str, ...]) -> list[str]:
-    """Return the fields of the part of a study file that is there."""
+    """Return the known fields at a location in a study file."""
     named = next((step for step in reversed(steps) if isinstance(step, str)), "")
     part = _PARTS.get(named, StudyFile)
     return [field.alias or name for name, field in part.model_fields.items()]

@@ -1,4 +1,4 @@
-"""A study's folder as its statistics."""
+"""Compute the statistics of a study folder."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 
 def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyReport:
-    """Return what is said of the runs of a folder that are done and are part of its study.
+    """Return the statistics of the finished runs that are still part of the study.
 
     Raises
     ------
     InputError
-        Where the folder holds no study, or a part of it cannot be read.
+        If the folder holds no study, or a part of it cannot be read.
     """
     folder, how = StudyFolder(path), bootstrap or Bootstrap()
     kept = folder.rows()

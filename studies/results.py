@@ -1,4 +1,4 @@
-"""Rows as runs again, and runs as answers: what is known of an instance under a variant."""
+"""Group rows into runs, and runs into one answer per instance and variant."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Result:
     Attributes
     ----------
     first : StudyRow
-        What all its rows say alike.
+        Its first row, which has the fields that all rows share.
     tiers : tuple of StudyRow
         A row for each tier, most important first.
     """
@@ -46,12 +46,12 @@ class Result:
 
     @property
     def vector(self) -> tuple[int, ...]:
-        """Values of which the lexicographically smaller ones are better, as of `models.plan.Plan`."""
+        """A sort key: lexicographically smaller is better, as in `models.plan.Plan`."""
         return tuple((row.value or 0) * (-1 if row.sense == "max" else 1) for row in self.tiers)
 
 
 def results_of(rows: Iterable[StudyRow]) -> list[Result]:
-    """Return the runs that rows are of; rows of one run follow each other."""
+    """Group consecutive rows into runs."""
     found = []
     for _, group in groupby(rows, lambda row: row.run):
         of_run = list(group)
@@ -62,13 +62,13 @@ def results_of(rows: Iterable[StudyRow]) -> list[Result]:
 
 @dataclass(frozen=True)
 class Answer:
-    """What is known of one instance under one variant.
+    """The results for one instance and variant.
 
     Attributes
     ----------
     variant, family, instance : str
     best : Result
-        The best of the optimal scheduler's runs, whatever their seeds; a proven one where there is one.
+        The optimal scheduler's best run over all seeds, preferring a proven one.
     greedy : Result
         The run that is scored: greedy's, or an external scheduler's.
     """
@@ -88,7 +88,7 @@ class Answer:
 def answers_of(results: Iterable[Result]) -> list[Answer]:
     """Return the answers of all instances that both schedulers have solved, in the order of the runs.
 
-    Seeds are repetitions of one search for one optimum, so their best plan stands for them.
+    Seeds repeat the same search, so their best plan represents them.
     """
     runs: dict[tuple[str, str], dict[str, list[Result]]] = {}
     for result in results:

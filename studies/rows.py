@@ -1,4 +1,4 @@
-"""The rows of a run: what is known of it before it is solved, and what it gives."""
+"""Build the result rows of a run."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Solved(NamedTuple):
-    """What a run gives: its rows, and whether Ctrl-C cut it short, so that they are none."""
+    """A run's rows, and whether an interrupt invalidated them."""
 
     rows: tuple[StudyRow, ...]
     interrupted: bool = False
@@ -27,7 +27,7 @@ def failed(run: Run, reason: str) -> Solved:
 
 @cache
 def versions() -> dict[str, str]:
-    """Return the versions of what makes a result: kubestow, its solver, Python."""
+    """Return the kubestow, OR-Tools and Python versions."""
     from importlib.metadata import version
     from platform import python_version
 
@@ -35,7 +35,7 @@ def versions() -> dict[str, str]:
 
 
 def about_run(run: Run, digest: str) -> dict[str, Any]:
-    """Return what is known of a run before it is solved; its numbers are 0."""
+    """Return a row with the run's identity and zero results."""
     variant = run.conditions.variant
     return {
         "run": run.id,

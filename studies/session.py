@@ -1,4 +1,4 @@
-"""The door: a study file is run into a folder, or what is left of it."""
+"""Run or resume a study file in a folder."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def run_study(
     resume: bool = False,
     retry_errors: bool = False,
 ) -> Executed:
-    """Run what a study file says and its folder does not have yet.
+    """Execute the study's runs that the folder lacks.
 
     Parameters
     ----------
@@ -41,14 +41,14 @@ def run_study(
     options : SolveOptions
         As for `execute`.
     form : str
-        How rows are kept: `parquet` or `csv`.
+        The storage format: `parquet` or `csv`.
     resume : bool
         Whether the folder has to hold a study already.
 
     Raises
     ------
     KubestowError
-        For a study that cannot be begun: nothing has been run then.
+        If the study cannot start; nothing has run in that case.
     """
     file, study = read_study(path)
     if not detects_release(into):

@@ -1,4 +1,4 @@
-"""One run: its instance is read or made, changed as its variant says, and solved once."""
+"""Execute one run: load or generate its instance, apply its variant, and solve."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from .plan import External, Run
 
 BEGUN: Final = "begun"
-"""What a run tells of itself before anything else."""
+"""The first progress message of a run."""
 
 
 def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved:
     """Solve one run; the function that engines run (`solver.engines.base`)."""
     report(BEGUN)
-    load_solver()  # on a worker of Dask's it would take of the first run's time
+    load_solver()  # keep the import out of the first run's time on a Dask worker
     start = time.monotonic()
     try:
         snapshot, digest = _loaded(run)
@@ -92,7 +92,7 @@ def _solved(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
         "seconds": plan.stats.wall_seconds,
     }
     rows = tuple(StudyRow(**about, **_tier(plan, n, tier)) for n, tier in enumerate(plan.tiers))
-    # A round without pods has no tiers, and is a run all the same.
+    # A round without pods has no tiers, but still needs a row.
     return Solved(rows or (StudyRow(**about),), plan.stats.interrupted)
 
 

@@ -1,4 +1,4 @@
-"""The instances of a study: which there are, and what they are made of."""
+"""Expand a study's sources into instances."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def instances_of(study: StudyFile, file: str) -> list[Instance]:
     Raises
     ------
     InputError
-        Where a source names nothing, a trace cannot be read, or two instances have one name.
+        If a source names nothing, a trace cannot be read, or two instances have one name.
     """
     found: list[Instance] = []
     for number, source in enumerate(study.instances):

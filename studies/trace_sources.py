@@ -1,4 +1,4 @@
-"""The instances that a study takes from traces: openb's batches, SimKube's at their times."""
+"""Study instances from openb and SimKube traces."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..models.inputs.study_file import OpenbFiles, Source
 
 _MOST_ROUNDS: Final = 10_000
-"""How many rounds `every` may make: more are a slip of the pen."""
+"""The most rounds that `every` may produce; more suggest a typo."""
 
 
 def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str) -> Iterator[Instance]:
@@ -32,12 +32,12 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     Parameters
     ----------
     place : str
-        Where the source stands in the study file.
+        The source's location in the study file.
 
     Raises
     ------
     KubestowError
-        Where a table is not there, or an option is wrong.
+        If a CSV file is missing or an option is invalid.
     """
     nodes = there(file, f"{place}.openb.nodes", files.nodes)
     pods = there(file, f"{place}.openb.pods", files.pods)
@@ -56,23 +56,23 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
 
 
 def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Iterator[Instance]:
-    """Yield what a trace has at each time, or the whole of it.
+    """Yield the trace's pods at each time, or all its pods.
 
     Parameters
     ----------
     place : str
-        Where the source stands in the study file.
+        The source's location in the study file.
 
     Raises
     ------
     KubestowError
-        Where the trace or its cluster cannot be read, or a time is beyond the trace.
+        If the trace or its cluster cannot be read, or a time is beyond the trace.
     """
     path = there(file, f"{place}.trace", trace)
     cluster, words = _cluster(source, file, place)
     scanned = scan(Path(path))
     contents = list(read_files(cluster.paths))
-    cluster.snapshot(name=file, contents=contents)  # refuses what the API server would
+    cluster.snapshot(name=file, contents=contents)  # validates the objects
     digest = trace_digest(scanned.digest, contents)
     for at in _times(source, scanned.end):
         when = "" if at is None else f" at {_seconds(at)}"
@@ -85,7 +85,7 @@ def _word(value: bool | int | float | str) -> str:
 
 
 def _cluster(source: Source, file: str, place: str) -> tuple[ClusterSource, str]:
-    """Return the cluster of a trace, and how an instance's name tells it from others."""
+    """Return a trace's cluster, and its label in instance names."""
     if isinstance(source.cluster, str):
         path = beside(file, source.cluster)
         there = path if Path(path).exists() else catalogue.locate(source.cluster)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class _Own:
-    """The selector that asks for a pod's own labels, whatever they are in the end."""
+    """Stands in for a selector of the pod's final labels."""
 
 
 OWN: Final = _Own()
@@ -34,7 +34,7 @@ class PlacedDraft:
         change(doc)
         return replace(self, doc=doc)
 
-    # -- where it may go --
+    # -- hard constraints --
 
     def select(self, labels: Labels = (), /, **more: str) -> Self:
         """Set the node selector."""
@@ -129,7 +129,7 @@ class PlacedDraft:
         }
         return self.changed(lambda d: at(d, "spec", "affinity", kind).setdefault(REQUIRED, []).append(term))
 
-    # -- what it would like --
+    # -- soft constraints --
 
     def wish_nodes(self, weight: int, name: str, operator: str, *values: str) -> Self:
         """Add a preferred node affinity term."""

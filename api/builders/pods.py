@@ -31,7 +31,7 @@ class PodBuilder(PlacedDraft):
     def _container(self, change: Callable[[Document], object]) -> PodBuilder:
         return self.changed(lambda d: change(d["spec"]["containers"][0]))
 
-    # -- what it is --
+    # -- metadata --
 
     def named(self, name: str) -> PodBuilder:
         """Set the name."""
@@ -58,7 +58,7 @@ class PodBuilder(PlacedDraft):
         """Add an annotation."""
         return self.changed(lambda d: d["metadata"].setdefault("annotations", {}).update({name: text}))
 
-    # -- what it asks for --
+    # -- containers --
 
     def req(self, resources: Labels = (), /, **more: str) -> PodBuilder:
         """Request resources: ``req(cpu="1", memory="2Gi")``, ``req({"example.com/gpu": "1"})``."""
@@ -76,7 +76,7 @@ class PodBuilder(PlacedDraft):
         entry = {"containerPort": port, "hostPort": port, "protocol": protocol, "hostIP": ip}
         return self._container(lambda c: c.setdefault("ports", []).append(entry))
 
-    # -- its volumes --
+    # -- volumes --
 
     def claim(self, *names: str) -> PodBuilder:
         """Use claims by name."""
@@ -102,7 +102,7 @@ class PodBuilder(PlacedDraft):
 
         return self.changed(add)
 
-    # -- its rank --
+    # -- priority and groups --
 
     def priority(self, value: int) -> PodBuilder:
         """Set the priority."""
@@ -136,7 +136,7 @@ class PodBuilder(PlacedDraft):
         """Add a scheduling gate."""
         return self.changed(lambda d: d["spec"].setdefault("schedulingGates", []).append({"name": name}))
 
-    # -- where it stands --
+    # -- status --
 
     def on(self, name: str) -> PodBuilder:
         """Bind the pod to a node."""
@@ -174,7 +174,7 @@ class PodBuilder(PlacedDraft):
         """Mark the pod unschedulable, which meets the fallback criterion PreemptionFailed (KEP-3990)."""
         return self.condition("PodScheduled", "False", reason="Unschedulable", minutes=minutes)
 
-    # -- done --
+    # -- building --
 
     def build(self) -> Pod:
         """Build the one pod."""

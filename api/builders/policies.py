@@ -146,7 +146,7 @@ def composite(
 
 
 def _place(name: str, parent: str | None) -> Document:
-    """Return where a group is in a tree."""
+    """Return the fields that place a group in a tree."""
     reference = {"workloadName": "w", "templateName": name}
     return {"workloadRef": reference, "parentCompositePodGroupName": parent}
 

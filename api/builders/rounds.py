@@ -74,7 +74,7 @@ FIELDS: Final[dict[type, str]] = {
     ResourceClaimTemplate: "resource_claim_templates",
     ResourceClaim: "resource_claims",
 }
-"""Kind to the snapshot's field that holds its objects, in the order of a manifest."""
+"""The snapshot field of each kind, in manifest order."""
 
 
 def snapshot_of(
@@ -158,7 +158,7 @@ def _plain(value: Any) -> Any:
         return [_plain(item) for item in value]
     if isinstance(value, datetime):
         return value.strftime("%Y-%m-%dT%H:%M:%SZ")
-    # quantities are exact fractions inside; written in billionths they are exact outside, too
+    # Quantities are exact fractions, and nano units keep them exact.
     if isinstance(value, str) and re.fullmatch(r"\d+/\d+", value):
         return f"{int(Fraction(value) * 10**9)}n"
     return value

@@ -1,1 +1,1 @@
-"""Reports that people look at: one HTML file with everything in it, from documents of other commands."""
+"""Self-contained HTML pages of results."""

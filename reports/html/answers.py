@@ -1,4 +1,4 @@
-"""What plans say by themselves: their tiers with bounds, who is evicted, who waits and why."""
+"""Page data that needs only the plans: tiers, evictions and unscheduled pods."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def headlines(rounds: Rounds) -> list[dict[str, Any]]:
-    """Return what each plan does and what is proven about it, in words."""
+    """Return each plan's summary and proof status."""
     return [
         {
             "name": name,
@@ -34,7 +34,7 @@ def headlines(rounds: Rounds) -> list[dict[str, Any]]:
 
 
 def conclusion(rounds: Rounds) -> str:
-    """Return the sentence that a reader should remember; empty where there is one plan only."""
+    """Return the conclusion of a comparison; empty for a single plan."""
     if rounds.upgrade is not None:
         return what_changes(rounds.upgrade)
     return "" if rounds.comparison is None else why_it_matters(rounds.comparison)
@@ -43,7 +43,7 @@ def conclusion(rounds: Rounds) -> str:
 def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
     """Return tiers, most important first: every plan's value, and bound and gap of the plan that has bounds.
 
-    `zero` marks tiers that are 0 everywhere and cannot be less.
+    `zero` marks tiers that are at their minimum of 0 in every plan.
     """
     if rounds.upgrade is not None:
         return _changed_tiers(rounds.upgrade)
@@ -89,7 +89,7 @@ def _trivial(tier: Tier) -> bool:
 
 
 def evictions(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
-    """Return who is evicted in which plan, for whom, and which budgets that violates."""
+    """Return each plan's victims, with their preemptors and violated PDBs."""
     rows: dict[str, dict[str, Any]] = {}
     for name, plan in plans.items():
         for item in plan.evictions:
@@ -99,10 +99,10 @@ def evictions(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
 
 
 def left_out(plans: Mapping[str, Plan], whys: Mapping[str, str] | None = None) -> list[dict[str, Any]]:
-    """Return the pods that wait after each plan, those with one reason together, the largest group first.
+    """Return each plan's unscheduled pods grouped by reason, largest group first.
 
-    `message` is kube-scheduler's for the first pod of the group; `reason` is the message without its counts
-    of nodes, which all of them share. `why` has what is proven (`whys`, by pod) about any of them.
+    `message` is kube-scheduler's for the group's first pod, and `reason` is the same without node counts.
+    `why` holds their entries in `whys`.
     """
     proven = whys or {}
     rows = []
@@ -132,7 +132,7 @@ def _placements(plan: Plan) -> Iterator[tuple[str, Placement | CompositePlacemen
 
 
 def other_decisions(plans: Mapping[str, Plan]) -> dict[str, list[dict[str, Any]]]:
-    """Return where pod groups went, which claims got which devices, and which constraints fell back."""
+    """Return group placements, device allocations and applied fallbacks."""
     return {
         "placements": [
             {"plan": name, "group": group, "key": p.key, "domain": p.domain, "scheduled": p.scheduled}
@@ -158,7 +158,7 @@ def other_decisions(plans: Mapping[str, Plan]) -> dict[str, list[dict[str, Any]]
 
 
 def search_progress(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
-    """Return what each search knew when, tier by tier: moments, and the value and the bound from each on."""
+    """Return each searched tier's incumbent and bound over time."""
     rows = []
     for name, plan in plans.items():
         for tier in plan.tiers:

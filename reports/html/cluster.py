@@ -1,6 +1,6 @@
-"""The cluster of a round for the page: nodes by zone and rack, and which pod is where, column by column.
+"""Page data on the cluster: nodes by zone and rack, and pod placements.
 
-Columns keep a page with ten thousand pods small: a node is its number, what many pods share is written once.
+A columnar layout keeps large pages small: nodes are indices, and shared values are stored once.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import SolvedRound
 
 BEFORE: Final = "before"
-"""The name of the state in which the round begins, beside the schedulers' names."""
+"""The name of the initial state; the others are named after their schedulers."""
 
 NOWHERE: Final = -1
 
@@ -44,7 +44,7 @@ class Shared:
 
 
 def states_of(rounds: Mapping[str, SolvedRound]) -> dict[str, State]:
-    """Return the state in which the round begins and those in which plans end, by name."""
+    """Return the initial state and each plan's final state, by name."""
     cluster = next(iter(rounds.values())).cluster
     return {BEFORE: State.initial(cluster), **{name: solved.end for name, solved in rounds.items()}}
 
@@ -63,14 +63,13 @@ def cluster_data(cluster: Cluster, states: Mapping[str, State], key: str | None 
     states : mapping of State
         By name.
     key : str, optional
-        The node label whose values are the racks; without it the one that the round turns on.
+        The node label that identifies racks; by default the round's topology key.
 
     Returns
     -------
     dict
         `keys` (zone and rack), `resources`, `nodes` (with `requested` by state, in the order of `resources`),
-        `pods` (columns; a node is its number, -1 for none), `groups` and `requests` (what the pods' columns
-        refer to).
+        `pods` (columns; nodes are indices, -1 for none), and the lookup tables `groups` and `requests`.
     """
     chosen = key or chosen_key(cluster)
     rack = None if chosen == ZONE else chosen
@@ -112,7 +111,7 @@ def _pods(cluster: Cluster, states: Mapping[str, State]) -> dict[str, Any]:
 
 
 def totals(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]]:
-    """Return what is requested of each resource in each state, over all nodes."""
+    """Return the total requests of each resource in each state."""
     rows = []
     for r in resources_shown(cluster):
         name = cluster.resources[r]
@@ -132,14 +131,14 @@ def totals(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]
 
 
 def _total(resource: str, number: int) -> str:
-    """Write what all nodes have: cpu in cores, for thousandths of so many cores are hard to read."""
+    """Format a cluster total, with CPU in cores."""
     if resource == "cpu":
         return f"{number / 1000:,.3f}".rstrip("0").rstrip(".")
     return readable(resource, number)
 
 
 def cluster_of_plans(plans: Mapping[str, Plan]) -> dict[str, Any]:
-    """Return what plans alone tell: pods of the round and their nodes, as `cluster_data` without amounts."""
+    """Return the plans' pods and nodes like `cluster_data`, without resource amounts."""
     nodes, pods = Shared(), Shared()
     for plan in plans.values():
         for pod, node in (*plan.placed().items(), *((e.pod, e.node) for e in plan.evictions)):

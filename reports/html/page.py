@@ -1,7 +1,7 @@
-"""The page: data, template, style and script in one file that asks nobody for anything.
+"""Assemble data, template, style and scripts into one self-contained file.
 
-A content security policy lets nothing be loaded and no script run but those written here, which it knows by
-their hashes; all text is escaped by Jinja or set as text by the script.
+A content security policy blocks all requests and allows only the embedded scripts, by hash. Jinja escapes all
+text, and scripts never insert it as markup.
 """
 
 from __future__ import annotations
@@ -48,10 +48,10 @@ _SCRIPTS: Final = {
     "statistics": (),
     "changes": (),
 }
-"""What runs on a page beside `report.js`, by the kind of its data, in this order."""
+"""The scripts that follow `report.js`, by kind of page."""
 
 _CHARTED: Final = {"round": "progress.js", "simulation": "simulation.js"}
-"""What runs after that on a page with charts."""
+"""Further scripts for pages with charts."""
 
 
 def round_page(
@@ -70,7 +70,7 @@ def round_page(
     key : str, optional
         The node label whose values are the racks.
     whys : mapping of str, optional
-        Pod to what is proven about why it waits (`whys.read_whys`).
+        The `explain --why` headline of each pod (`whys.read_whys`).
     """
     plans = rounds.plans
     data: dict[str, Any] = {
@@ -99,7 +99,7 @@ def round_page(
         facts |= {
             "pools": pool_summary(cluster, states),
             "totals": totals(cluster, states),
-            # two releases judge constraints by rules of their own
+            # Two releases may evaluate constraints differently.
             "spread": [] if rounds.upgrade else spread_rows(cluster, states),
             "budgets": budget_rows(cluster, plans),
         }
@@ -149,7 +149,7 @@ def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
 
 
 def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | None = None) -> str:
-    """Return the page of a simulation, with charts where its log is known."""
+    """Return the page of a simulation, with charts if its log is given."""
     runs = {name: run.model_dump(by_alias=True) for name, run in simulated.runs.items()}
     lines = timelines or {}
     drawn = {name: line.document() for name, line in lines.items()}

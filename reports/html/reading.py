@@ -1,4 +1,4 @@
-"""Documents of `-o json` and `-o yaml`, recognised by what they have."""
+"""Recognise and validate result documents by their fields."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class _Part(BaseModel):
-    """Part of a document; what else it has is kept."""
+    """Part of a document; unknown fields are kept."""
 
     model_config = ConfigDict(alias_generator=to_camel, extra="allow")
 
@@ -38,7 +38,7 @@ class WrittenDevice(_Part):
 
 
 class WrittenAllocation(_Part):
-    """What a plan gives to a claim; a plan keeps it as it was written."""
+    """The allocation of one claim."""
 
     claim: str
     node: str | None = None
@@ -46,13 +46,13 @@ class WrittenAllocation(_Part):
 
 
 class WrittenAllocations(_Part):
-    """The devices that a plan gives out."""
+    """A plan's device allocations."""
 
     allocations: tuple[WrittenAllocation, ...]
 
 
 class RunPods(_Part):
-    """Pods of a run by what became of them."""
+    """Pod counts of a run, by outcome."""
 
     created: int
     scheduled: int
@@ -61,7 +61,7 @@ class RunPods(_Part):
 
 
 class Waits(_Part):
-    """Seconds from creation to binding; None where nothing was bound."""
+    """Seconds from creation to binding; None if no pod was bound."""
 
     p50: float | None
     p99: float | None
@@ -69,21 +69,21 @@ class Waits(_Part):
 
 
 class Attempts(_Part):
-    """How often pods were tried, and how often in vain."""
+    """Counts of all and of failed scheduling attempts."""
 
     total: int
     wasted: int
 
 
 class HintCounts(_Part):
-    """How often queueing hints were asked, and how often they said Queue."""
+    """Counts of queueing hint calls and of Queue results."""
 
     asked: int
     queue: int
 
 
 class SimulatedRun(_Part):
-    """What came out of one scheduler's run (`simulation.summary`)."""
+    """The summary of one scheduler's run (`simulation.summary`)."""
 
     seconds: float
     pods: RunPods
@@ -114,12 +114,11 @@ class Rounds:
     Attributes
     ----------
     plans : mapping
-        By the name of its scheduler, or of the release by whose rules it was made; the first one is what the
-        report is about.
+        Keyed by scheduler or release. The first is the subject of the report.
     comparison : Comparison or None
-        Where the document is one.
+        Set if the document is a comparison.
     upgrade : Upgrade or None
-        Where the document compares two releases.
+        Set if the document compares two releases.
     """
 
     plans: Mapping[str, Plan]
@@ -142,7 +141,7 @@ Document = Rounds | Study | Simulated
 Planned = Drain | Rebalance | Provision | Consolidation | WhatIf
 
 INSTALL: Final = "pip install 'kubestow[report]'"
-"""What brings the libraries of pages and figures."""
+"""The command that installs the dependencies of pages and figures."""
 
 WANTED: Final = (
     "a document that solve, compare, drain, rebalance, provision, what-if, study or simulate "
@@ -172,14 +171,14 @@ def read_document(name: str, found: Any) -> Document | Planned:
     Parameters
     ----------
     name : str
-        Where it comes from, for errors.
+        The source, for error messages.
     found : object
-        What was read there.
+        The parsed document.
 
     Raises
     ------
     InputError
-        When it is no such document.
+        If it is not a supported result.
     """
     check_version(name, found)
     if isinstance(found, dict) and "answer" in found:

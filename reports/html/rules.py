@@ -1,4 +1,4 @@
-"""What spread constraints, budgets, pod groups and devices look like in each state of a round."""
+"""Page data on spread constraints, PDBs, pod groups and devices in each state."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import SolvedRound
 
 _MOST_DOMAINS: Final = 12
-"""Domains of a constraint that are counted one by one; where there are more, they are grouped by count."""
+"""The most domains listed individually; more are grouped by count."""
 
 
 def spread_rows(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str, Any]]:
-    """Return the spread constraints of the pods that wait: matching pods by domain and skew in each state.
+    """Return the pending pods' spread constraints, with domain counts and skew in each state.
 
-    Pods whose constraints count the same pods by the same rule share a row. `skew` is how far the fullest
-    domain is above the minimum (0 where `minDomains` is not reached); None where no node takes part.
+    Equivalent constraints share a row. `skew` is the largest count minus the global minimum, which is 0 below
+    `minDomains`; it is None if no node is eligible.
     """
     carriers: dict[Hashable, list[int]] = {}
     parsed: dict[Hashable, SpreadConstraint] = {}
@@ -73,7 +73,7 @@ def _domains(counts: Mapping[str, int]) -> list[str]:
 
 
 def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
-    """Return what budgets allow and what each plan uses: evicted pods that charge it, and refused ones."""
+    """Return each PDB's allowed disruptions, and each plan's evictions and violations."""
     rows = []
     for budget in budgets(cluster):
         used = {}

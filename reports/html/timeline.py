@@ -1,4 +1,4 @@
-"""How a simulation went: what its event log says, counted over its virtual time."""
+"""Time series from a simulation's event log."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ EVICTED: Final = "evictions so far"
 WASTED: Final = "failed attempts so far"
 SERIES: Final = (WAITING, BOUND, NODES, EVICTED, WASTED)
 
-#: What an event changes, whatever else it says.
+#: The fixed effects of each kind of event.
 _CHANGES: Final[Mapping[str, tuple[tuple[str, int], ...]]] = {
     "PodCreated": ((WAITING, 1),),
     "PodBound": ((WAITING, -1), (BOUND, 1)),
@@ -40,7 +40,7 @@ class Timeline:
     Attributes
     ----------
     seconds : list of float
-        When something changed, each moment once, and the end of the run.
+        The distinct times of changes, and the end of the run.
     series : mapping
         For each of `SERIES` its value from each moment on.
     events : Counter
@@ -70,14 +70,14 @@ def timelines(simulated: Simulated, name: str, content: bytes) -> dict[str, Time
     simulated : Simulated
         The document of the same runs.
     name : str
-        Where the log comes from, for errors.
+        The log's source, for error messages.
     content : bytes
         JSON lines.
 
     Raises
     ------
     InputError
-        Where it is no such log, or that of other runs: numbers of pods differ from those of the document.
+        If the log is invalid, or its pod counts differ from the document's.
     """
     entries: dict[str, list[Mapping[str, Any]]] = {run: [] for run in simulated.runs}
     only = next(iter(simulated.runs)) if len(simulated.runs) == 1 else None
@@ -133,7 +133,7 @@ def _timeline(entries: Iterable[Mapping[str, Any]], end: float) -> Timeline:
 
 
 def _changes(entry: Mapping[str, Any], unbound: set[str]) -> tuple[tuple[str, int], ...]:
-    """Return what an event changes; `unbound` are the pods that wait, and is kept up to date."""
+    """Return an event's effects, and update `unbound`, the set of pending pods."""
     event, pod = entry["event"], entry.get("pod", "")
     if event == "PodCreated":
         unbound.add(pod)

@@ -1,4 +1,4 @@
-"""Answers of `explain --why` beside a plan: their headlines, by pod."""
+"""Headlines of `explain --why` answers, by pod."""
 
 from __future__ import annotations
 
@@ -17,18 +17,17 @@ if TYPE_CHECKING:
 
 
 def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str, str]:
-    """Return what each answer says in one line, for each pod that it is about.
+    """Return each answer's headline for every pod that it covers.
 
     Parameters
     ----------
     documents : iterable of tuple
-        Where each comes from, for errors, and what was read there.
+        Each answer's source name and parsed document.
 
     Raises
     ------
     InputError
-        Where one is no such answer, or is about another round than the plans: another instance, or other
-        limits on evictions.
+        If an answer is invalid, or its instance or eviction limits differ from the plans'.
     """
     found: dict[str, str] = {}
     for name, document in documents:

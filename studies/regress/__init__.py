@@ -1,1 +1,1 @@
-"""A suite of rounds beside the best that is known of them (docs/regress.md)."""
+"""Compare a suite's results with best-known values (docs/regress.md)."""

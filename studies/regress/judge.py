@@ -1,8 +1,7 @@
-"""What a scheduler's vector of tiers is beside the best known one.
+"""Compare a scheduler's tier values with the best-known ones.
 
-A bound holds given the values of the tiers above. Down to the first tier whose value is another one these are
-the same now as then, so that each bound speaks of both vectors; below it bounds speak of different plans and
-are not compared. Source: docs/regress.md, "What is compared".
+A bound assumes the values of the earlier tiers. Bounds therefore apply to both vectors down to the first
+differing tier, and are not compared below it (docs/regress.md, "What is compared").
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ def judged(
     Parameters
     ----------
     limits : sequence of Limit
-        Bounds on any plan of the round, of greedy's too: `limits_of`.
+        Bounds on every plan of the round, including greedy's; see `limits_of`.
     """
     changed = first_difference(known, now)
     shared = comparable(now, changed.name if changed else None)
@@ -65,7 +64,7 @@ class Difference(NamedTuple):
     ----------
     name : str
     is_worse : bool
-        Whether today's value is the worse one; where only one of the vectors has the tier nothing is.
+        Whether the new value is worse; false if only one vector has the tier.
     """
 
     name: str
@@ -73,10 +72,9 @@ class Difference(NamedTuple):
 
 
 def first_difference(known: Sequence[KnownTier], now: Sequence[Tier]) -> Difference | None:
-    """Return the first tier with another value than is known, in today's order.
+    """Return the first tier whose value differs from the recorded one, in the new order.
 
-    A tier that only one of them has differs, whatever its value: what stands below it is of other plans.
-    Tiers that are no more come last.
+    A tier that only one vector has always differs. Vanished tiers come last.
     """
     before = {tier.name: tier for tier in known}
     for tier in now:
@@ -89,7 +87,7 @@ def first_difference(known: Sequence[KnownTier], now: Sequence[Tier]) -> Differe
 
 
 class Limit(NamedTuple):
-    """A bound that holds of every plan with the same values of the tiers above it, and one such plan.
+    """A bound on all plans with given values of the earlier tiers, and one such plan.
 
     Attributes
     ----------
@@ -98,7 +96,7 @@ class Limit(NamedTuple):
     sense : str
     bound : int
     words : str
-        Who proved it, as a clause.
+        A clause that names the bound and its source.
     """
 
     values: dict[str, int]
@@ -108,7 +106,7 @@ class Limit(NamedTuple):
 
 
 def limits_of(known: Sequence[KnownTier], now: Sequence[Tier], version: str) -> list[Limit]:
-    """Return the bounds that the optimal scheduler's vectors have: the best known one, and today's."""
+    """Return the optimal scheduler's recorded and new bounds."""
     stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in known]
     found = [(tier, f"the bound {tier.bound} that {version} proves") for tier in now]
     limits: list[Limit] = []
@@ -122,7 +120,7 @@ def limits_of(known: Sequence[KnownTier], now: Sequence[Tier], version: str) -> 
 
 
 def comparable(now: Sequence[Tier], differs: str | None) -> list[Tier]:
-    """Return the tiers down to the first that differs: those of which each bound speaks of both vectors."""
+    """Return the tiers down to the first difference, whose bounds apply to both vectors."""
     found = []
     for tier in now:
         found.append(tier)
@@ -132,7 +130,7 @@ def comparable(now: Sequence[Tier], differs: str | None) -> list[Tier]:
 
 
 def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
-    """Whether a bound says more than another one; any bound says more than none."""
+    """Whether a bound is tighter than another; any bound is tighter than none."""
     if bound is None or other is None:
         return bound is not None
     return is_beyond(sense, other, bound)
@@ -159,7 +157,7 @@ def _contradictions(known: Sequence[KnownTier], shared: Sequence[Tier], version:
 def _beyond(
     limits: Sequence[Limit], scheduler: str, known: Sequence[KnownTier], now: Sequence[Tier], version: str
 ) -> Iterator[str]:
-    """Yield where a vector, stored or new, is beyond a bound on any plan."""
+    """Describe each recorded or new value that beats a bound."""
     told = set()
     vectors = (
         ({tier.name: tier.value for tier in now}, f"is %d by {version}"),
@@ -182,7 +180,7 @@ def _bound(tier: KnownTier | None) -> int | None:
 
 
 def _tiers(known: Sequence[KnownTier], now: Sequence[Tier]) -> Iterator[JudgedTier]:
-    """Yield today's tiers in their order, then those that are no more."""
+    """Yield the new tiers in order, then the vanished ones."""
     before = {tier.name: tier for tier in known}
     for tier in now:
         then = before.pop(tier.name, None)

@@ -1,4 +1,4 @@
-"""The rounds of a suite: solved, judged, and what is known of them afterwards."""
+"""Solve and judge a suite's rounds, and update their best-known values."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Tiers = dict[str, tuple["KnownTier", ...]]
 
 @dataclass(frozen=True)
 class SolvedSuite:
-    """What both schedulers found of the rounds that were solved; fewer where that was interrupted."""
+    """Both schedulers' results, incomplete after an interrupt."""
 
     rounds: tuple[SuiteRound, ...]
     found: Mapping[str, StudiedInstance]
@@ -55,9 +55,9 @@ def judge_suite(
     Parameters
     ----------
     version : str
-        That of this kubestow.
+        The current kubestow version.
     whole : bool
-        Whether all rounds of the suite are there: a known one that is not among them is dropped.
+        Whether the whole suite ran, so that other recorded rounds count as dropped.
     """
     rows = [
         _judge_round(round_, solved.found.get(round_.name), known.get(round_.name), version)
@@ -82,15 +82,14 @@ def best_known(
     *,
     accept_worse: bool,
 ) -> dict[str, KnownInstance]:
-    """Return what is known of all rounds now.
+    """Return the updated best-known values.
 
-    New rounds are added and what is better is taken. Of contradictions nothing is, since it is open which of
-    the two is wrong.
+    New rounds and improvements are recorded. Contradictions are not, because either side may be wrong.
 
     Parameters
     ----------
     accept_worse : bool
-        Whether what is worse is taken as well, what was found of changed rounds, and that others are gone.
+        Also record worse results, changed rounds and removals.
     """
     best = dict(known)
     rounds = {round_.name: round_ for round_ in solved.rounds}
@@ -113,7 +112,7 @@ def best_known(
 
 
 def vectors(row: StudiedInstance) -> Vectors:
-    """Return both schedulers' tiers; only a bound that says something is one."""
+    """Return both schedulers' tiers, omitting uninformative bounds."""
     greedy = (
         Tier(name=tier.name, sense=tier.sense, value=tier.greedy, bound=None, proven=False)
         for tier in row.tiers
@@ -153,7 +152,7 @@ def _judge_round(
         reason = f"its rules differ: {known.rules} was recorded, {round_.rules} is requested"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     found = vectors(row)
-    # An outcome of greedy's that is not admissible is no plan that a bound speaks of; it is the answer then.
+    # Bounds do not apply to an inadmissible greedy outcome, which is then the answer.
     limits = limits_of(known.tiers["optimal"], found["optimal"], version) if row.admissible else []
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(

@@ -1,8 +1,7 @@
-"""Two installed versions of kubestow side by side: processor seconds of the same rounds, in turns.
+"""Compare the CPU time of two kubestow installations in alternating runs.
 
-Each round is one process, from its start to its end, so that nothing of one version is warm for the other.
-Processor time is that of the process and of all that it started; other work on the machine lengthens it less
-than the time of a clock.
+Each run is a fresh process, so versions share no warm state. CPU time includes child processes, and depends
+less on machine load than wall time.
 """
 
 from __future__ import annotations
@@ -22,9 +21,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
 _PATIENCE: Final = 60.0
-"""Seconds within which a program says its version."""
+"""The timeout of the version query, in seconds."""
 
-# Without what stands in the current folder: it may hold another kubestow.
+# Keep the current folder off the path: it may hold another kubestow.
 _MODULE: Final = ("-P", "-m", "kubestow")
 
 
@@ -47,7 +46,7 @@ def other_kubestow(path: str) -> Installed:
     Raises
     ------
     KubestowError
-        Where the path is neither.
+        If the path is neither.
     """
     for command in ((path, *_MODULE), (path,)):
         try:
@@ -73,16 +72,16 @@ def in_turns(
     max_ratio: float | None,
     watch: Callable[[TimedInstance], None],
 ) -> Timing:
-    """Time the same calls of two versions, one after the other, again and again.
+    """Time the same commands in both versions, alternately.
 
     Parameters
     ----------
     calls : mapping
         Name of a round -> the arguments of `kubestow` that solve it.
     repeats : int
-        Times that each is run by each; the medians are compared. Who begins changes each time.
+        Runs per round and version; medians are compared. The version that starts alternates.
     max_ratio : float or None
-        The ratio of the medians beyond which a round is slower, and the sum over all of them.
+        The largest accepted ratio of medians, per round and in total.
     watch : callable
         Called with each round when it is timed.
     """
@@ -140,12 +139,12 @@ def _row(name: str | None, seconds: float, other_seconds: float) -> TimedInstanc
 
 
 def _processor_seconds(command: Sequence[str]) -> float:
-    """Run a command to its end; what it prints is dropped.
+    """Run a command and discard its output.
 
     Raises
     ------
     KubestowError
-        Where it fails, with the last line that it wrote to stderr.
+        If it fails, with the last line that it wrote to stderr.
     """
     with tempfile.TemporaryFile() as words:
         process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=words)

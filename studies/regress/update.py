@@ -1,4 +1,4 @@
-"""The best of what was known and what was found: what is written beside a suite."""
+"""Merge recorded and new results."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def first_known(now: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
-    """Return a vector of which nothing was known before."""
+    """Return the record of a new vector."""
     return tuple(
         KnownTier(
             name=tier.name,
@@ -31,15 +31,15 @@ def first_known(now: Sequence[Tier], version: str) -> tuple[KnownTier, ...]:
 def best_of(
     known: Sequence[KnownTier], now: Sequence[Tier], version: str, *, accept_worse: bool
 ) -> tuple[KnownTier, ...]:
-    """Return the better vector, with the tighter of those bounds that speak of both.
+    """Return the better vector, with the tighter of each pair of comparable bounds.
 
-    The two must not contradict each other. What is as it was keeps the version that it is by, so that a file
-    of it changes only where something got better.
+    The vectors must not contradict each other. Unchanged entries keep their version, so the file changes only
+    for improvements.
 
     Parameters
     ----------
     accept_worse : bool
-        Whether today's values are taken even if they are worse.
+        Record the new values even if they are worse.
     """
     changed = first_difference(known, now)
     differs = changed.name if changed else None

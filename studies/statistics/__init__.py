@@ -1,1 +1,1 @@
-"""What is said of many runs: one statistic a module, with its definition, source and number of cases."""
+"""Study statistics, one per module, each with its definition and source."""

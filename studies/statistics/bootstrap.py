@@ -1,12 +1,11 @@
 """Confidence interval of a mean by the percentile bootstrap.
 
-Of n values, n are drawn with replacement, `resamples` times over; the interval runs between the quantiles
-(1 ∓ confidence) / 2 of the means of these samples. It says how much the mean hangs on which instances were
-in the study, and nothing about instances of another kind. Values that are all equal give an interval without
-width.
+Draw n of n values with replacement, `resamples` times. The interval spans the (1 ∓ confidence) / 2 quantiles
+of the sample means. It measures sampling error within the study's kind of instances only. Equal values give
+an interval of zero width.
 
-Source: Efron and Tibshirani, "An Introduction to the Bootstrap" (1993), chapter 13. The generator is seeded
-anew for each interval, so that an interval does not depend on which others are computed.
+Source: Efron and Tibshirani, "An Introduction to the Bootstrap" (1993), chapter 13. The generator is reseeded
+for each interval, so intervals do not affect each other.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Bootstrap:
-    """How intervals are made.
+    """Bootstrap settings.
 
     Attributes
     ----------

@@ -1,12 +1,11 @@
 """Win, tie and loss of variants against each other, with the sign test.
 
-Two variants meet on each instance that both have solved; whose vector of tiers is lexicographically better
-wins. Runs of optimal with several seeds are no independent cases: per seed there is a win or a loss, and the
-instance goes to whoever has more of them, so n is the number of instances. Instances whose tiers differ in
-name between the variants (other priorities, other kinds of pods) are not compared.
+Two variants are compared lexicographically on each instance that both solved. Seeds are not independent
+samples: the variant that wins more seeds wins the instance, so n counts instances. Instances whose tier names
+differ between the variants are skipped.
 
-The test asks how likely wins and losses as uneven as these are where either is as likely as the other:
-p = min(1, 2 · P(X ≤ min(wins, losses))) with X binomial(wins + losses, 1/2). Ties are left out.
+The two-sided sign test excludes ties: p = min(1, 2 · P(X ≤ min(wins, losses))), with X binomial(wins +
+losses, 1/2).
 
 Source: Dixon and Mood, "The Statistical Sign Test", JASA 41 (1946). There is no correction for several
 comparisons.

@@ -1,11 +1,9 @@
 """How far greedy is behind the best known plan, tier by tier.
 
-The objective is lexicographic, so values of a tier compare only between plans that agree in all tiers above:
-behind in an upper tier, greedy may well be ahead in a lower one. The gap of an instance in a tier is
-therefore taken where the tiers above are equal: the best known value less greedy's for a tier that is
-maximised, the other way round for one that is minimised, never negative. Where the tier or one above it is
-not proven, the gap to the optimum may be another one; such instances are counted. Gaps are in the tier's own
-unit (pods, evictions, …), not relative: a share of a tier that is 0 has no meaning.
+The objective is lexicographic, so a tier's gap is defined only for instances whose earlier tiers are equal.
+It is the non-negative difference between the best-known value and greedy's, in the tier's own unit, because a
+relative gap is undefined at 0. If this or an earlier tier is unproven, the gap to the optimum may differ;
+such instances are counted.
 
 The confidence interval of the mean is a bootstrap over instances (`bootstrap`).
 """

@@ -1,14 +1,13 @@
-"""Performance profiles: which variant proves optimality how much slower than the fastest one.
+"""Performance profiles of the time to proof.
 
-A problem is an instance with a seed that every variant has run. The cost of a variant on it is the seconds
-to its proof, infinite without one; the performance ratio is that cost over the smallest of all variants.
-The profile ρ(τ) is the share of all problems, those that no variant proves included, with a ratio of at most
-τ. ρ(1) is how often a variant is the fastest, and where the curve ends how much it proves at all. Times
-below a millisecond, the clock's resolution, count as one.
+A problem is an instance and seed that every variant has run. A variant's cost is its time to proof, or
+infinite without a proof, and its ratio is that cost over the smallest. The profile ρ(τ) is the share of all
+problems, including unproven ones, with a ratio of at most τ. Times are at least one millisecond, the clock's
+resolution.
 
 Source: Dolan and Moré, "Benchmarking Optimization Software with Performance Profiles", Mathematical
-Programming 91 (2002). With more than two variants a profile shows distance from the best one, not who of two
-others is faster (Gould and Scott, ACM TOMS 43, 2016).
+Programming 91 (2002). With more than two variants, profiles do not rank those behind the best (Gould and
+Scott, ACM TOMS 43, 2016).
 """
 
 from __future__ import annotations

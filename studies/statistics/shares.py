@@ -1,13 +1,12 @@
 """How often greedy's round is the best one.
 
-An instance counts as *optimal* where the best known plan is proven and greedy's tiers equal it, as *behind*
-where the best known plan is better, whether or not it is proven, and as *unknown* where greedy equals a plan
-that is not proven. The share of optimal rounds is then known to lie between optimal / n and
-(optimal + unknown) / n; both are reported instead of leaving the unknown out, which would favour whatever is
-proven easily. Where greedy's outcome is no plan (`Stats.admissible`) there is nothing to compare.
+Greedy is *optimal* if it equals a proven plan, *behind* if the best-known plan is better, and *unknown* if it
+equals an unproven plan. The optimal share lies between optimal / n and (optimal + unknown) / n. Both ends are
+reported, because dropping the unknown would favour easy instances. Inadmissible outcomes (`Stats.admissible`)
+are not compared.
 
-Source: the definition is kubestow's own; ends of what is not identified, in the sense of Manski, "Partial
-Identification of Probability Distributions" (2003).
+The range is a partial-identification bound in the sense of Manski, "Partial Identification of Probability
+Distributions" (2003).
 """
 
 from __future__ import annotations

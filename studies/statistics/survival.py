@@ -1,10 +1,8 @@
-"""Time to proof: how many runs are still without one after so many seconds.
+"""Time to proof: the share of runs that are still unproven over time.
 
-The Kaplan-Meier estimate with the proof as the event. A run that ends without a proof is censored when it
-ended: all that is known is that its proof takes longer. At each moment t with d proofs among the r runs that
-went on until then, the share without a proof is multiplied by 1 - d / r; a run that is censored at t still
-counts in r there. Seconds are those of the whole run, reading, words and replay included. Runs that failed
-have no time and are left out.
+This is the Kaplan-Meier estimate with the proof as the event; an unproven run is censored when it ends. At a
+time t with d proofs among r runs at risk, including those censored at t, the share is multiplied by 1 - d /
+r. Times cover the whole run, including loading and the replay. Failed runs are excluded.
 
 Source: Kaplan and Meier, "Nonparametric Estimation from Incomplete Observations", JASA 53 (1958).
 """
