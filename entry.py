@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_WORDS = b"kubestow: interrupted\n"
+_MESSAGE = b"kubestow: interrupted\n"
 _INTERRUPTED = 130
 
 
 def main() -> None:
     """Run as `kubestow`."""
-    _listen()
+    _handle_signals()
     from kubestow.cli import main as command
 
     _run(command)
@@ -26,7 +26,7 @@ def main() -> None:
 
 def plugin() -> None:
     """Run as a plugin of kubectl: `kubectl-kubestow`."""
-    _listen()
+    _handle_signals()
     from kubestow.cli import plugin as command
 
     _run(command)
@@ -34,13 +34,13 @@ def plugin() -> None:
 
 def complete_plugin() -> None:
     """Answer kubectl's completion: `kubectl_complete-kubestow`."""
-    _listen()
+    _handle_signals()
     from kubestow.cli import complete_plugin as command
 
     _run(command)
 
 
-def _listen() -> None:
+def _handle_signals() -> None:
     """Exit immediately on Ctrl-C or SIGTERM; there is nothing to clean up yet."""
     # Background jobs of a shell ignore SIGINT; keep that.
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
@@ -60,6 +60,6 @@ def _run(command: Callable[[], object]) -> None:
 
 def _stop(*_: Any) -> None:
     try:
-        os.write(2, _WORDS)
+        os.write(2, _MESSAGE)
     finally:  # stderr may be closed
         os._exit(_INTERRUPTED)

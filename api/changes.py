@@ -220,11 +220,11 @@ def rebalance(
     text("price", price)
     if least is not None:
         one_of("least", least, ("memory",))
-    wishes = MoveWishes(
+    request = MoveWishes(
         goal=goal, most=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
     )
     options, cluster = search_options(search), cluster_from(instance)
-    found = search_moves(cluster.snapshot, wishes, options, progress, frontier=frontier, **hooks(progress))
+    found = search_moves(cluster.snapshot, request, options, progress, frontier=frontier, **hooks(progress))
     return Advice(noted(with_execution(found, cluster.snapshot), cluster.notes))
 
 

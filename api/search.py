@@ -70,9 +70,9 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
     for name, value in search.items():
         if name not in TYPES:
             raise KubestowError(f"{name}: unknown search option; choose from {', '.join(TYPES)}")
-        types, words = TYPES[name]
+        types, expected = TYPES[name]
         if isinstance(value, bool) or not isinstance(value, types):
-            raise KubestowError(f"{name}: must be {words}, not {value!r}")
+            raise KubestowError(f"{name}: must be {expected}, not {value!r}")
     if search.get("work_limit") is not None and not one_round:
         raise KubestowError("work_limit: only solve, compare and studies support it; use time_limit")
     try:

@@ -124,14 +124,14 @@ def solved_suite(
         options = replace(options, workers=suite.workers)
     done, number = 0, sum(round_.snapshot is not None for round_ in rounds)
 
-    def tell(row: StudiedInstance) -> None:
+    def announce_row(row: StudiedInstance) -> None:
         nonlocal done
         done += 1
         progress.announce(
             f"{done} of {number}: {row.error or f'{row.instance}: {row.status}, {row.seconds} s'}"
         )
 
-    solved = solve_suite(rounds, options, tell, scheduler)
+    solved = solve_suite(rounds, options, announce_row, scheduler)
     judgements = judge_suite(solved, known, _VERSION, whole=whole)
     result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
     return JudgedSuite(suite, known, solved, result)
@@ -155,11 +155,11 @@ def _timed(judged: JudgedSuite, other: Installed, choices: Mapping[str, Any], pr
     suite, ours = judged.suite, this_kubestow(_VERSION)
     calls = {each.name: _call(suite, each) for each in suite.instances if each.name in judged.solved.found}
 
-    def tell(row: TimedInstance) -> None:
+    def announce_row(row: TimedInstance) -> None:
         progress.announce(f"timed {row.instance}: {row.error or f'{row.ratio} times'}")
 
     return in_turns(
-        ours, other, calls, repeats=choices["repeats"], max_ratio=choices["max_ratio"], watch=tell
+        ours, other, calls, repeats=choices["repeats"], max_ratio=choices["max_ratio"], watch=announce_row
     )
 
 
@@ -169,5 +169,5 @@ def _call(suite: Suite, instance: SuiteInstance) -> list[str]:
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
     if instance.detect_release:
         del rules["kube-version"]
-    words = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
-    return ["solve", instance.source, "-o", "json", *words]
+    message = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
+    return ["solve", instance.source, "-o", "json", *message]

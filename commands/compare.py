@@ -24,7 +24,7 @@ from .inputs import (
 from .live import live_options
 from .moving import move_options, moves_of
 from .printing import Printing, pod_names, printing
-from .voice import tell_solved
+from .voice import log_solved
 
 if TYPE_CHECKING:
     from ..models.kubernetes.kube_version import KubeVersion
@@ -147,7 +147,7 @@ def compare(
             **search,
         )
     comparison = result.comparison
-    tell_solved(comparison.optimal)
+    log_solved(comparison.optimal)
     printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing(comparison))), view)
     spared = comparison.without_evictions
     if comparison.optimal.stats.interrupted or (spared is not None and spared.plan.stats.interrupted):

@@ -12,7 +12,7 @@ from ..instances.dump import DUMP
 from .help import Command
 from .inputs import (
     clusters,
-    complete_waiting_pod,
+    complete_pending_pod,
     input_options,
     instance_names,
     limits_of,
@@ -21,9 +21,9 @@ from .inputs import (
 )
 from .live import live_options, wants_live
 from .printing import Printing, printing
-from .voice import news_in_time, observed
+from .voice import delayed_status, observed
 
-_OF_A_SEARCH: Final = ("time_limit", "workers", "seed", "prefer", "engine", "dask")
+_SEARCH_OPTIONS: Final = ("time_limit", "workers", "seed", "prefer", "engine", "dask")
 
 
 @click.command(
@@ -42,8 +42,8 @@ Examples:
   {DUMP} | kubestow explain - shop/web-5
 """,
 )
-@click.argument("instances", nargs=-1, metavar="INSTANCE", shell_complete=complete_waiting_pod)
-@click.argument("pod", metavar="POD", shell_complete=complete_waiting_pod)
+@click.argument("instances", nargs=-1, metavar="INSTANCE", shell_complete=complete_pending_pod)
+@click.argument("pod", metavar="POD", shell_complete=complete_pending_pod)
 @click.option("--alone", is_flag=True, help="Schedule the pod before all other pending pods.")
 @click.option(
     "--why",
@@ -97,7 +97,7 @@ def explain(
         [(cluster, _)] = clusters(instances, choices)
         in_namespace = printing.namespace is not None and "/" not in pod
         name = f"{printing.namespace}/{pod}" if in_namespace else pod
-        with news_in_time() as say, observed(announce=say) as progress:
+        with delayed_status() as announce, observed(announce=announce) as progress:
             result = rounds.why(
                 cluster, name, headline=headline, cores=cores or 1, progress=progress, **search
             )
@@ -108,7 +108,7 @@ def explain(
         if given:
             raise click.UsageError(f"{option} requires --why")
     limits = limits_of(choices)
-    for name in _OF_A_SEARCH:
+    for name in _SEARCH_OPTIONS:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --why")
     [(cluster, _)] = clusters(instances, choices)

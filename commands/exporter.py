@@ -11,7 +11,7 @@ from .group import INTERRUPTED, complain, leave, serving
 from .help import Command
 from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
 from .live import live_options
-from .voice import news, voice_options
+from .voice import status, voice_options
 
 _LISTEN = "127.0.0.1:9899"
 
@@ -95,7 +95,7 @@ def exporter(
     if instance == "-":
         raise click.UsageError("standard input requires --once")
     host, port = listen[0], monitor.listen(*listen)
-    news(f"metrics at http://{f'[{host}]' if ':' in host else host}:{port}/metrics")
+    status(f"metrics at http://{f'[{host}]' if ':' in host else host}:{port}/metrics")
     with serving():
         monitor.repeat(interval, complain, rest)
 

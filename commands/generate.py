@@ -9,16 +9,14 @@ import click
 
 from .help import Command
 from .options import given
-from .voice import progress_told, voice_options
+from .voice import progress_display, voice_options
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 _FORMS: Final = ("yaml", "json")
-_FORMATS: Final = (*_FORMS, "table", "wide")
-"""Values that -o takes as a format in other commands."""
 
-_OF_A_ROUND: Final = {
+_FAMILY_OPTIONS: Final = {
     "seed": "--seed",
     "nodes": "--nodes",
     "knobs": "--set",
@@ -41,7 +39,7 @@ def complete_family(ctx: click.Context, param: click.Parameter, incomplete: str)
     ]
 
 
-def complete_knob(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+def complete_parameter(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete the parameters of the chosen family."""
     from click.shell_completion import CompletionItem
 
@@ -87,7 +85,7 @@ Examples:
     "knobs",
     metavar="NAME=VALUE",
     multiple=True,
-    shell_complete=complete_knob,
+    shell_complete=complete_parameter,
     help="Set a parameter. May be repeated.",
 )
 @click.option(
@@ -132,27 +130,28 @@ def generate(
     """
     from ..api.saving import save_generated
     from ..instances.generators.registry import FAMILIES, family_of
-    from ..reports.families import families_report, knobs_report
+    from ..reports.families import families_report, parameters_report
     from ..reports.layout import show
 
-    stray = next((option for name, option in _OF_A_ROUND.items() if given(name)), None)
+    stray = next((option for name, option in _FAMILY_OPTIONS.items() if given(name)), None)
     if family is None:
         if stray is not None:
-            words = f"{stray} requires a FAMILY; `kubestow generate` without options lists them"
-            raise click.UsageError(words)
+            message = f"{stray} requires a FAMILY; `kubestow generate` without options lists them"
+            raise click.UsageError(message)
         show(families_report(FAMILIES.values()), sys.stdout)
         return
     chosen = family_of(family)
     if listed:
         if stray is not None:
             raise click.UsageError(f"{stray} cannot be combined with --list")
-        show(knobs_report(chosen), sys.stdout)
+        show(parameters_report(chosen), sys.stdout)
         return
-    if output in _FORMATS:
-        words = f"-o is a file or folder; `--format {output}` prints {output}, and `-o ./{output}` is a file"
+    if output in _FORMS:
         raise click.UsageError(
-            words if output in _FORMS else f"-o is a file or folder, not a format: {output!r}"
+            f"-o is a file or folder; `--format {output}` prints {output}, and `-o ./{output}` is a file"
         )
+    if output in ("table", "wide"):
+        raise click.UsageError(f"-o is a file or folder, not a format: {output!r}")
     if force and count is None:
         raise click.UsageError("--force requires --count")
     texts = [*([f"nodes={nodes}"] if nodes is not None else ()), *knobs]
@@ -164,7 +163,7 @@ def generate(
     if count is not None and output == "-":
         raise click.UsageError("--count takes a folder: -o DIR")
     seeds = seed if count is None else range(seed, seed + count)
-    with progress_told() as progress:
+    with progress_display() as progress:
         files = save_generated(family, seeds, values, output, form, progress.watch, force=force)
     for file in files:
         click.echo(file)

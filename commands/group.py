@@ -69,7 +69,7 @@ class Cli(CommandGroup):
         if sys.stdout is None:
             complain("error: output: is closed")
             sys.exit(BAD_INPUT)
-        sys.stdout, sys.stderr = _whole(sys.stdout), _whole(sys.stderr)
+        sys.stdout, sys.stderr = _buffered(sys.stdout), _buffered(sys.stderr)
         # Without arguments the command line is that of the process.
         self._ends_process = args is None and threading.current_thread() is threading.main_thread()
         try:
@@ -84,7 +84,7 @@ class Cli(CommandGroup):
             code = INTERRUPTED
         finally:
             if self._ends_process:
-                _end_undisturbed()
+                _ignore_signals()
         sys.exit(code)
 
     def make_context(
@@ -101,7 +101,7 @@ class Cli(CommandGroup):
             # Flush now, so that a full disk or a closed pipe is known before Python ends.
             sys.stdout.flush()
             if self._ends_process:
-                _end_undisturbed()
+                _ignore_signals()
         return result
 
 
@@ -171,10 +171,10 @@ def serving() -> Iterator[None]:
         signal.signal(signal.SIGTERM, before)
 
 
-def leave(code: int, words: str) -> NoReturn:
+def leave(code: int, message: str) -> NoReturn:
     """Flush the result, write a message to stderr and exit."""
     sys.stdout.flush()
-    complain(words)
+    complain(message)
     sys.exit(code)
 
 
@@ -202,7 +202,7 @@ def _failed(error: Exception) -> int:
     return BUG
 
 
-def _whole(stream: TextIO) -> TextIO:
+def _buffered(stream: TextIO) -> TextIO:
     """Return a stream that writes everything or fails.
 
     With PYTHONUNBUFFERED, Python ignores short writes to the raw file.
@@ -215,21 +215,21 @@ def _whole(stream: TextIO) -> TextIO:
     )
 
 
-def complain(words: str) -> None:
+def complain(message: str) -> None:
     """Write a line to stderr, ignoring write errors."""
     from ..reports.words import shown
 
     try:
-        click.echo(f"kubestow: {shown(words)}", err=True)
+        click.echo(f"kubestow: {shown(message)}", err=True)
     except OSError:  # stderr is closed: the exit code is all that is left
         _drop(sys.stderr)
 
 
 def _line(error: click.ClickException) -> str:
     """Return click's error on one line, with a pointer to --help."""
-    words = " ".join(error.format_message().split())
+    message = " ".join(error.format_message().split())
     ctx = error.ctx if isinstance(error, click.UsageError) else None
-    return words if ctx is None else f"{words.rstrip('.')} (try '{ctx.command_path} --help')"
+    return message if ctx is None else f"{message.rstrip('.')} (try '{ctx.command_path} --help')"
 
 
 def _drop(stream: TextIO) -> None:
@@ -261,7 +261,7 @@ def _terminated_like_interrupted() -> Iterator[None]:
             signal.signal(signal.SIGTERM, before)
 
 
-def _end_undisturbed() -> None:
+def _ignore_signals() -> None:
     """Ignore signals once the output is written and the exit code is known.
 
     A signal during interpreter shutdown would change the exit code or print a traceback.

@@ -12,7 +12,7 @@ import click
 from .group import before_a_plan
 from .live import target_of, wants_live
 from .options import Duration, options
-from .voice import is_verbose, news, note, note_with_answer, observed, progress_told
+from .voice import is_verbose, note, note_with_answer, observed, progress_display, status
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -42,7 +42,7 @@ def complete_instance(ctx: click.Context, param: click.Parameter, incomplete: st
     return [*names, CompletionItem(incomplete, type="file")]
 
 
-def complete_waiting_pod(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete an instance as the first argument, and its pending pods as the second."""
     from click.shell_completion import CompletionItem
 
@@ -51,11 +51,11 @@ def complete_waiting_pod(ctx: click.Context, param: click.Parameter, incomplete:
     from ..models.errors import KubestowError
 
     given = [*(ctx.params.get("instances") or ()), ctx.params.get("pod")]
-    words = [word for word in given if word]
-    if not words or words[0] == "-":
-        return [] if words else complete_instance(ctx, param, incomplete)
+    arguments = [item for item in given if item]
+    if not arguments or arguments[0] == "-":
+        return [] if arguments else complete_instance(ctx, param, incomplete)
     try:
-        pods = load_snapshot(catalogue.locate(words[0])).pods
+        pods = load_snapshot(catalogue.locate(arguments[0])).pods
     except KubestowError:  # reported when the command runs
         return []
     waiting = [pod for pod in pods if not pod.spec.node_name and not pod.is_terminal]
@@ -308,7 +308,7 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[t
     names = instance_names(arguments, choices)
     for name in names:
         start = time.monotonic()
-        with progress_told() as progress:
+        with progress_display() as progress:
             if wants_live(arguments, choices):
                 target = target_of(choices)
                 cluster = live(
@@ -323,9 +323,9 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[t
             else:
                 cluster = load(name, **how, watch=progress.watch)
         if len(names) > 1 and not cluster.snapshot.nodes:
-            tell(cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE}"])
-        tell(cluster.name, cluster.notes)
-        tell_read(cluster.snapshot)
+            write_notes(cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE}"])
+        write_notes(cluster.name, cluster.notes)
+        log_loaded(cluster.snapshot)
         yield weighted(cluster, choices.get("weight_by")), time.monotonic() - start
 
 
@@ -353,7 +353,7 @@ def live_cluster(choices: Mapping[str, Any], gates: FeatureGates) -> Snapshot:
     """Load the live cluster for a scenario, which supplies the feature gates."""
     from ..instances.live.cluster import live_snapshot
 
-    with progress_told() as progress:
+    with progress_display() as progress:
         return live_snapshot(target_of(choices), feature_gates=gates, watch=progress.watch)
 
 
@@ -371,21 +371,21 @@ def operation(
             yield cluster, {**search, "progress": progress}
 
 
-def tell_read(snapshot: Snapshot) -> None:
+def log_loaded(snapshot: Snapshot) -> None:
     """With --verbose, log the object counts of the input."""
     if is_verbose():
-        from ..reports.narration import what_was_read
+        from ..reports.narration import describe_input
 
-        news(what_was_read(snapshot))
+        status(describe_input(snapshot))
 
 
-def tell(name: str, notes: Iterable[str]) -> None:
+def write_notes(name: str, notes: Iterable[str]) -> None:
     """Write notes to stderr. The default-release note is deferred, so that errors stay one line."""
     from ..models.kubernetes.kube_version import DEFAULT_RELEASE_NOTE
 
-    for words in notes:
-        where = "" if words.startswith(f"{name}: ") else f"{name}: "
-        (note_with_answer if words == DEFAULT_RELEASE_NOTE else note)(f"{where}{words}")
+    for line in notes:
+        where = "" if line.startswith(f"{name}: ") else f"{name}: "
+        (note_with_answer if line == DEFAULT_RELEASE_NOTE else note)(f"{where}{line}")
 
 
 def limits_of(choices: Mapping[str, Any]) -> EvictionLimits:

@@ -36,13 +36,13 @@ def instances(name: str | None, path: bool, printing: Printing) -> None:
         for each in [name] if name is not None else (*catalogue.names(), *scenarios.NAMES):
             click.echo(scenarios.path(each) if each in scenarios.NAMES else catalogue.path(each))
     elif name in scenarios.NAMES:
-        tale = scenarios.describe(name)._asdict()
-        printing.emit(tale, partial(scenario_report, tale))
+        scenario = scenarios.describe(name)._asdict()
+        printing.emit(scenario, partial(scenario_report, scenario))
     elif name is not None:
-        story = catalogue.describe(name).model_dump(by_alias=True)
-        printing.emit(story, partial(story_report, story), lambda: [name])
+        entry = catalogue.describe(name).model_dump(by_alias=True)
+        printing.emit(entry, partial(story_report, entry), lambda: [name])
     else:
         entries = [catalogue.describe(each).model_dump(by_alias=True) for each in catalogue.names()]
-        tales = [scenarios.describe(each)._asdict() for each in scenarios.NAMES]
-        document = {"instances": entries, "scenarios": tales}
-        printing.emit(document, partial(list_report, entries, tales), catalogue.names)
+        scenario_entries = [scenarios.describe(each)._asdict() for each in scenarios.NAMES]
+        document = {"instances": entries, "scenarios": scenario_entries}
+        printing.emit(document, partial(list_report, entries, scenario_entries), catalogue.names)

@@ -32,14 +32,14 @@ def as_plugin(examples: str) -> str:
     return _CALL.sub(rf"\g<1>{PLUGIN} ", examples)
 
 
-def completions(cli: click.Command, words: Sequence[str]) -> Iterator[str]:
+def completions(cli: click.Command, arguments: Sequence[str]) -> Iterator[str]:
     """Yield completions in kubectl's format for the arguments after `kubectl kubestow`.
 
     The last word is the one to complete. The last line says whether files are offered as well.
     """
     from click.shell_completion import ShellComplete
 
-    *before, incomplete = words or [""]
+    *before, incomplete = arguments or [""]
     items = ShellComplete(cli, {}, PLUGIN, "").get_completions(list(before), incomplete)
     for item in items:
         if item.type == "plain":

@@ -15,8 +15,8 @@ import click
 
 from .group import complain
 from .help import shared_option
-from .inputs import tell
-from .voice import flush_notes, news, note, voice_options
+from .inputs import write_notes
+from .voice import flush_notes, note, status, voice_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound="Callable[..., Any]")
 
 _DOCUMENTS: Final = ("json", "yaml")
-_WORDS: Final = {
+_FORMAT_HELP: Final = {
     "wide": "all rows and more columns",
     "csv": "one long table",
     "script": "a shell script for kubectl",
@@ -100,7 +100,7 @@ class Printing:
         **layout: bool,
     ) -> None:
         """Write a result to stdout, and to stderr the notes that loading the cluster did not report."""
-        tell(cluster.name, (line for line in result.notes if line not in cluster.notes))
+        write_notes(cluster.name, (line for line in result.notes if line not in cluster.notes))
         report: Callable[..., RenderableType] = result.report
         document = result.dump() if self.output in _DOCUMENTS else {}
         self.emit(document, report if view is None else partial(report, view), lambda: names, **layout)
@@ -176,7 +176,7 @@ def save_changes(path: str, changes: Mapping[str, Any] | None, otherwise: str = 
     from ..reports.output_file import output_file
 
     if changes is None:
-        news(f"{path} was not written: {otherwise}")
+        status(f"{path} was not written: {otherwise}")
         return
     with output_file(path) as file:
         file.write(as_yaml(versioned(changes)))
@@ -267,7 +267,7 @@ def parse_namespace(ctx: click.Context, param: click.Parameter, value: str | Non
 
 
 def _output_option(formats: Sequence[str], names: str) -> Callable[[F], F]:
-    words = [f"{name}: {text}" for name, text in {**_WORDS, "name": names}.items() if name in formats]
+    texts = [f"{name}: {text}" for name, text in {**_FORMAT_HELP, "name": names}.items() if name in formats]
     documents = " and ".join(name for name in formats if name in _DOCUMENTS)
     return shared_option(
         "-o",
@@ -276,12 +276,12 @@ def _output_option(formats: Sequence[str], names: str) -> Callable[[F], F]:
         type=click.Choice(formats),
         default="table",
         show_default=True,
-        help="; ".join([*words, f"{documents}: everything"]) + ".",
+        help="; ".join([*texts, f"{documents}: everything"]) + ".",
     )
 
 
-def _namespace_option(words: str) -> Callable[[F], F]:
-    return shared_option("-n", "--namespace", metavar="NAME", callback=parse_namespace, help=words)
+def _namespace_option(text: str) -> Callable[[F], F]:
+    return shared_option("-n", "--namespace", metavar="NAME", callback=parse_namespace, help=text)
 
 
 _TABLE_OPTIONS: Final = (

@@ -13,7 +13,7 @@ from .help import Command, CommandGroup
 from .inputs import complete_instance, detected_version_option, effort_options, gates_option, search_of
 from .options import FiniteRange, options
 from .printing import Printing, printing
-from .voice import news, observed
+from .voice import observed, status
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -105,7 +105,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
     from ..api.suites import first_run
 
     search_of(choices)  # validate before anything is read
-    with observed(announce=news) as progress:
+    with observed(announce=status) as progress:
         solved = first_run(suite, instances, choices, scheduler_of(choices), progress)
     _print(solved.regression, printing)
     if unsolved := solved.unsolved:
@@ -138,7 +138,7 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **choi
         raise click.UsageError("--accept-worse requires --update")
     from ..api.suites import judged_suite
 
-    with observed(announce=news) as progress:
+    with observed(announce=status) as progress:
         judged = judged_suite(suite, choices, scheduler_of(choices), progress)
     _print(judged.regression, printing)
     if update:
@@ -168,7 +168,7 @@ def check(suite: str, printing: Printing, **choices: Any) -> None:
     from ..api.suites import judged_suite
     from ..reports.regress import failures
 
-    with observed(announce=news) as progress:
+    with observed(announce=status) as progress:
         result = judged_suite(suite, choices, scheduler_of(choices), progress).regression
     _print(result, printing)
     if not result.holds:

@@ -10,7 +10,7 @@ import click
 from .help import Command
 from .inputs import OPENB, clusters, complete_instance, input_options
 from .printing import warn_if_format
-from .voice import note, progress_told, voice_options
+from .voice import note, progress_display, voice_options
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -104,10 +104,10 @@ def report(
         raise click.UsageError("--figure requires --plot")
     if reporting.is_study(document):
         if output is None or plot or instance or log or topology_key:
-            words = (
-                f"an HTML page, with -o FILE; `kubestow study-report {document} --plot FILE` draws figures"
+            raise click.UsageError(
+                "a study folder can only be rendered as an HTML page, with -o FILE; "
+                f"`kubestow study-report {document} --plot FILE` draws figures"
             )
-            raise click.UsageError(f"a study folder can only be rendered as {words}")
         _write(output, reporting.page_of_study(document))
         return
     read = reporting.read_result(document)
@@ -120,7 +120,7 @@ def report(
     if not isinstance(read, Rounds) and whys:
         raise click.UsageError("--why requires a plan or a comparison")
     snapshot = _snapshot(read, instance, choices) if isinstance(read, Rounds | Planned) else None
-    with progress_told() as progress:
+    with progress_display() as progress:
         result = reporting.Report(read, snapshot, log, whys, progress.watch)
     if plot is not None:
         result.plot(plot, figure)
@@ -139,17 +139,17 @@ def _write(output: str, text: str) -> None:
 def _snapshot(rounds: Rounds | Planned, named: Sequence[str], choices: Mapping[str, Any]) -> Snapshot | None:
     if tuple(named) == (_NONE,):
         return None
-    words = named or _recorded(rounds.instance, choices)
-    if len(words) > 1 and choices["input_format"] != OPENB:
+    sources = named or _recorded(rounds.instance, choices)
+    if len(sources) > 1 and choices["input_format"] != OPENB:
         raise click.UsageError("--instance names one instance; with --format openb it is given twice")
-    if not words:
-        note(_what_is_missing(rounds.instance))
+    if not sources:
+        note(_missing_instance_note(rounds.instance))
         return None
-    [(cluster, _)] = clusters(words, choices)
+    [(cluster, _)] = clusters(sources, choices)
     return cluster.snapshot
 
 
-def _what_is_missing(name: str) -> str:
+def _missing_instance_note(name: str) -> str:
     """Return the note for a result whose instance is unavailable."""
     adds = "adds capacities, constraints and budgets"
     if name == "live" or name.startswith("live:"):
@@ -164,6 +164,6 @@ def _recorded(name: str, choices: Mapping[str, Any]) -> list[str]:
     """Return the arguments that load a result's instance, or none if it is unavailable."""
     from ..instances import catalogue
 
-    words = name.split(" ") if choices["input_format"] == OPENB else [name]
-    found = all(word in catalogue.names() or (word != "-" and Path(word).exists()) for word in words)
-    return words if found else []
+    sources = name.split(" ") if choices["input_format"] == OPENB else [name]
+    found = all(item in catalogue.names() or (item != "-" and Path(item).exists()) for item in sources)
+    return sources if found else []

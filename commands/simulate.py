@@ -10,7 +10,7 @@ import click
 
 from ..instances.dump import DUMP_TO_FILE
 from .help import Command
-from .inputs import detected_version_option, gates_option, live_cluster, tell, tell_read
+from .inputs import detected_version_option, gates_option, live_cluster, log_loaded, write_notes
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -95,8 +95,8 @@ def simulate(
     name = scenarios.NAMES[0] if scenario is None else scenario
     live = partial(live_cluster, choices) if choices["live"] else None
     loaded = simulations.read_scenario(name, kube_version, feature_gates, live)
-    tell(loaded.name, loaded.snapshot.notes)
-    tell_read(loaded.snapshot)
+    write_notes(loaded.name, loaded.snapshot.notes)
+    log_loaded(loaded.snapshot)
     result = simulations.simulate(
         loaded, scheduler=scheduler, log=log, metrics=metrics, show_progress=not is_quiet()
     )

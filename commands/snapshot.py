@@ -8,10 +8,10 @@ import click
 
 from .group import INCOMPLETE, leave
 from .help import Command
-from .inputs import complete_instance, tell
+from .inputs import complete_instance, write_notes
 from .live import cluster_options, target_of
 from .printing import parse_namespace, warn_if_format
-from .voice import news, note, progress_told, voice_options
+from .voice import note, progress_display, status, voice_options
 
 
 @click.command(
@@ -65,11 +65,11 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
         if value and file is not None:
             raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")
     source = target_of(choices) if file is None else file
-    with progress_told() as progress:
+    with progress_display() as progress:
         saved = save_snapshot(source, output, namespace or "", progress.watch, anonymise=anonymise)
-    news(f"{saved.objects} objects written")
+    status(f"{saved.objects} objects written")
     if saved.unserved:
         note(f"the cluster does not serve {', '.join(saved.unserved)}")
-    tell("snapshot", saved.notes)
+    write_notes("snapshot", saved.notes)
     if saved.forbidden:
         leave(INCOMPLETE, f"not in the snapshot: {', '.join(saved.forbidden)}")

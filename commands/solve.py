@@ -21,7 +21,7 @@ from .inputs import (
 )
 from .live import live_options
 from .printing import Printing, pod_names, printing
-from .voice import observed, tell_solved
+from .voice import log_solved, observed
 
 
 @click.command(
@@ -107,7 +107,7 @@ def solve(
             else:
                 result = rounds.solve(cluster, topology=topology, progress=progress, **export, **search)
         plan, view = result.plan, printing.view_of(cluster.snapshot)
-        tell_solved(plan)
+        log_solved(plan)
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))
         printing.show(result, cluster, names, view, compact=several, several=several)
         if plan.stats.interrupted:

@@ -30,7 +30,7 @@ from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
 from .study_into import into_options, refuse_stray_options, study_into
-from .voice import flush_notes, news
+from .voice import flush_notes, status
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -88,15 +88,15 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
     options = search_of(choices)
     number = 0
 
-    def tell(row: StudiedInstance) -> None:
+    def announce(row: StudiedInstance) -> None:
         nonlocal number
         number += 1
-        told = row.error if row.status == ERROR else f"{row.instance}: {row.status}, {row.seconds} s"
-        news(f"{number} of {len(loaded)}: {told}")
+        outcome = row.error if row.status == ERROR else f"{row.instance}: {row.status}, {row.seconds} s"
+        status(f"{number} of {len(loaded)}: {outcome}")
 
     with _interrupts_noted() as interrupted:
         loaded = _loaded(instances, choices, interrupted)
-        result = run_study(loaded, options, tell, interrupted, scheduler_of(choices)).study
+        result = run_study(loaded, options, announce, interrupted, scheduler_of(choices)).study
         _write(result, printing)
     if result.interrupted:
         leave(INTERRUPTED, "interrupted; showing the completed instances")
@@ -167,17 +167,17 @@ def _interrupts_noted() -> Iterator[Callable[[], bool]]:
     callable
         Whether Ctrl-C was pressed.
     """
-    came = False
+    pressed = False
 
     def note(number: int, frame: FrameType | None) -> None:
-        nonlocal came
-        came = True
+        nonlocal pressed
+        pressed = True
 
     if threading.current_thread() is not threading.main_thread():
-        yield lambda: came
+        yield lambda: pressed
         return
     before = signal.signal(signal.SIGINT, note)
     try:
-        yield lambda: came
+        yield lambda: pressed
     finally:
         signal.signal(signal.SIGINT, before)

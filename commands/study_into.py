@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from .printing import Printing
 
-_BESIDE: Final = ("instances", "into", "rows", "resume", "retry_errors", "workers", "engine", "dask")
+_ALLOWED: Final = ("instances", "into", "rows", "resume", "retry_errors", "workers", "engine", "dask")
 _OUTPUT: Final = ("output", "every_row", "no_headers")
 
 into_options = options(
@@ -52,7 +52,7 @@ def study_into(
         raise click.UsageError(f"--into takes one study file, not {len(files)}")
     if printing.output == "csv":
         raise click.UsageError("-o csv cannot be combined with --into: --rows csv keeps rows as CSV")
-    _refuse_what_the_file_says()
+    _refuse_study_file_options()
     how = {"form": choices["rows"], "resume": choices["resume"], "retry_errors": choices["retry_errors"]}
     session = run_into(files[0], choices["into"], search_of(choices), interrupted, quiet=is_quiet(), **how)
     printing.emit(session.model_dump(by_alias=True), partial(session_report, session))
@@ -69,10 +69,10 @@ def refuse_stray_options() -> None:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --into")
 
 
-def _refuse_what_the_file_says() -> None:
+def _refuse_study_file_options() -> None:
     for param in click.get_current_context().command.params:
         name = param.name or ""
-        if name not in (*_BESIDE, *_OUTPUT) and param.expose_value and given(name):
+        if name not in (*_ALLOWED, *_OUTPUT) and param.expose_value and given(name):
             raise click.UsageError(
                 f"{param.opts[0]} cannot be combined with --into: set it in the study file"
             )

@@ -9,7 +9,7 @@ import click
 from .group import INTERRUPTED, leave
 from .help import Command
 from .inputs import (
-    complete_waiting_pod,
+    complete_pending_pod,
     input_options,
     instance_names,
     operation,
@@ -38,7 +38,7 @@ Examples:
   kubestow suggest --live shop/web-5
 """,
 )
-@click.argument("words", nargs=-1, metavar="INSTANCE [POD|GROUP]", shell_complete=complete_waiting_pod)
+@click.argument("words", nargs=-1, metavar="INSTANCE [POD|GROUP]", shell_complete=complete_pending_pod)
 @click.option(
     "--all-pending", is_flag=True, help="Answer for each class of pods that the best plan leaves unscheduled."
 )

@@ -62,53 +62,53 @@ def voice_options(function: F) -> F:
 
 def is_quiet() -> bool:
     """Whether --quiet was given."""
-    return _said(_QUIET)
+    return _is_set(_QUIET)
 
 
 def is_verbose() -> bool:
     """Whether --verbose was given."""
-    return _said(_VERBOSE)
+    return _is_set(_VERBOSE)
 
 
-def _said(flag: str) -> bool:
+def _is_set(flag: str) -> bool:
     ctx = click.get_current_context(silent=True)
     return ctx is not None and bool(ctx.meta.get(flag))
 
 
-def note_with_answer(words: str) -> None:
+def note_with_answer(message: str) -> None:
     """Keep a note until `flush_notes`."""
     if ctx := click.get_current_context(silent=True):
-        ctx.meta.setdefault("kubestow.notes", {})[words] = None
+        ctx.meta.setdefault("kubestow.notes", {})[message] = None
 
 
 def flush_notes() -> None:
     """Write the deferred notes."""
     if ctx := click.get_current_context(silent=True):
-        for words in ctx.meta.pop("kubestow.notes", ()):
-            note(words)
+        for message in ctx.meta.pop("kubestow.notes", ()):
+            note(message)
 
 
-def note(words: str) -> None:
+def note(message: str) -> None:
     """Write a note to stderr, unless --quiet was given."""
-    news(f"note: {words}")
+    status(f"note: {message}")
 
 
-def news(words: str) -> None:
+def status(message: str) -> None:
     """Write a status line to stderr, unless --quiet was given."""
     if not is_quiet():
-        complain(words)
+        complain(message)
 
 
-def tell_solved(plan: Plan) -> None:
+def log_solved(plan: Plan) -> None:
     """With --verbose, log the model size and the replay."""
     if is_verbose():
-        from ..reports.narration import what_was_solved
+        from ..reports.narration import describe_solve
 
-        news(what_was_solved(plan))
+        status(describe_solve(plan))
 
 
 @contextmanager
-def news_in_time() -> Iterator[Callable[[str], None]]:
+def delayed_status() -> Iterator[Callable[[str], None]]:
     """Write status lines after `PATIENCE` seconds, if the command is still running.
 
     Yields
@@ -119,22 +119,22 @@ def news_in_time() -> Iterator[Callable[[str], None]]:
     timers: list[threading.Timer] = []
     quiet = is_quiet()  # the timer's thread has no click context
 
-    def say(words: str) -> None:
-        timer = threading.Timer(PATIENCE, complain, (words,))
+    def schedule(message: str) -> None:
+        timer = threading.Timer(PATIENCE, complain, (message,))
         timer.daemon = True
         timers.append(timer)
         if not quiet:
             timer.start()
 
     try:
-        yield say
+        yield schedule
     finally:
         for timer in timers:
             timer.cancel()
 
 
 @contextmanager
-def progress_told() -> Iterator[Listener]:
+def progress_display() -> Iterator[Listener]:
     """Show progress as a live line, as a log with `--verbose`, or not at all with `--quiet`.
 
     Yields
@@ -160,7 +160,7 @@ def observed(waited: float = 0.0, announce: Callable[[str], None] | None = None)
     """Show an operation's progress. Status lines go to `announce`, or with `--verbose` to stderr."""
     from ..api.observer import Observer
 
-    with progress_told() as progress:
+    with progress_display() as progress:
         yield Observer(
-            progress, progress.watch, announce or (news if is_verbose() else lambda _: None), waited
+            progress, progress.watch, announce or (status if is_verbose() else lambda _: None), waited
         )

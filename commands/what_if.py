@@ -12,7 +12,7 @@ from .inputs import input_options, operation, refuse_twice, search_options, seve
 from .live import live_options
 from .options import options
 from .printing import Printing, pod_names, printing, save_changes
-from .voice import tell_solved
+from .voice import log_solved
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -34,8 +34,8 @@ _CHANGES: Final = (
 )
 
 
-def _repeated(name: str, metavar: str, words: str, kind: click.Path | None = None) -> Any:
-    return click.option(f"--{name}", metavar=metavar, multiple=True, type=kind, help=words)
+def _repeated(name: str, metavar: str, help_text: str, kind: click.Path | None = None) -> Any:
+    return click.option(f"--{name}", metavar=metavar, multiple=True, type=kind, help=help_text)
 
 
 change_options = options(
@@ -98,7 +98,7 @@ def what_if(instances: tuple[str, ...], save: str | None, printing: Printing, **
         result = changes.what_if(cluster, *change_sets, **search)
     answer = result.answer
     for solved in (answer.before, *(scenario.after for scenario in answer.scenarios)):
-        tell_solved(solved.optimal)
+        log_solved(solved.optimal)
     states = [*reversed(result.snapshots), cluster.snapshot]
     view = printing.view(
         cluster.name,

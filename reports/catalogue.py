@@ -15,10 +15,10 @@ def list_report(
 ) -> RenderableType:
     """Return the list of instances and scenarios."""
     rows = [(entry["name"], entry["title"], ", ".join(entry["needs"])) for entry in entries]
-    tales = [(entry["name"], entry["title"]) for entry in scenarios]
+    scenario_rows = [(entry["name"], entry["title"]) for entry in scenarios]
     return Group(
         *section("Bundled instances", ("name", "title", "needs"), rows, most=len(rows))[1:],
-        *section("Bundled scenarios (kubestow simulate)", ("name", "title"), tales),
+        *section("Bundled scenarios (kubestow simulate)", ("name", "title"), scenario_rows),
     )
 
 
@@ -35,7 +35,10 @@ def scenario_report(entry: Mapping[str, Any]) -> RenderableType:
 
 def story_report(entry: Mapping[str, Any]) -> RenderableType:
     """Describe one instance and each scheduler's expected result."""
-    rows = [(who, *_numbers(entry["expect"][who]), entry[who]) for who in ("greedy", "optimal")]
+    rows = [
+        (scheduler, *_numbers(entry["expect"][scheduler]), entry[scheduler])
+        for scheduler in ("greedy", "optimal")
+    ]
     columns = ("scheduler", "scheduled", "evictions", "violations", "fallbacks", "")
     return Group(
         Text.assemble((entry["name"], "bold"), ": ", entry["title"]),

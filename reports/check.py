@@ -13,7 +13,7 @@ from .words import count
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_WORDS = {True: ("holds", "green"), False: ("does not hold", "red"), None: ("not checked", "yellow")}
+_LABELS = {True: ("holds", "green"), False: ("does not hold", "red"), None: ("not checked", "yellow")}
 
 
 def check_report(document: Mapping[str, Any]) -> RenderableType:
@@ -28,5 +28,5 @@ def check_report(document: Mapping[str, Any]) -> RenderableType:
     title = Text.assemble(
         (f"{document['instance']}: ", "bold"), (", ".join(parts), "red" if wrong else "green")
     )
-    rows = [(item["claim"], Text(*_WORDS[item["holds"]]), item["how"]) for item in claims]
+    rows = [(item["claim"], Text(*_LABELS[item["holds"]]), item["how"]) for item in claims]
     return Group(title, *section("Claims", ("claim", "", "how"), rows, (), "claims"))

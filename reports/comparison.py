@@ -26,7 +26,9 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         *view.remark,
         Text(""),
         *(Text(line, style="bold") for line in given_findings(comparison)),
-        Text(why_it_matters(comparison), style="bold" if comparison.first_difference else "bold green"),
+        Text(
+            comparison_conclusion(comparison), style="bold" if comparison.first_difference else "bold green"
+        ),
         *map(Text, settled_advice(comparison)),
     ]
     if not greedy.stats.admissible:
@@ -46,7 +48,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
     )
 
 
-def why_it_matters(comparison: Comparison) -> str:
+def comparison_conclusion(comparison: Comparison) -> str:
     """Return a one-sentence conclusion."""
     tier = next((t for t in comparison.tiers if t.name == comparison.first_difference), None)
     if tier is None:

@@ -25,7 +25,7 @@ def drain_report(answer: Drain) -> RenderableType:
     how = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
-        Text(f"  ours:    {_ours(answer)}", style="bold"),
+        Text(f"  ours:    {_verdict(answer)}", style="bold"),
         Text(f"  by name: {_by_name(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
         *_obstacles(answer),
@@ -45,7 +45,7 @@ def _uncordoned(answer: Drain) -> Iterator[RenderableType]:
         yield Text(f"  {len(nodes)} {come} back schedulable: {listed(nodes, 3)}")
 
 
-def _ours(answer: Drain) -> str:
+def _verdict(answer: Drain) -> str:
     if answer.stats.interrupted and answer.verdict == "undecided":
         return "undecided: interrupted before an order or a proof was found"
     if answer.verdict != "possible":

@@ -80,7 +80,7 @@ def _taken(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableTyp
         (
             Text(node["node"], style="green" if node["chosen"] else ""),
             *view.of_node(node["node"]),
-            *((str(node["total"]), _made_of(node["scores"])) if scored else ()),
+            *((str(node["total"]), _score_breakdown(node["scores"])) if scored else ()),
             "<- goes here" if node["chosen"] else "",
         )
         for node in nodes
@@ -90,19 +90,19 @@ def _taken(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableTyp
     return section("Feasible nodes, best first", columns, rows, numbers, "nodes")
 
 
-def _made_of(scores: Mapping[str, int]) -> str:
+def _score_breakdown(scores: Mapping[str, int]) -> str:
     return ", ".join(f"{plugin} {score}" for plugin, score in scores.items() if score)
 
 
 def _refused(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableType]:
     """List the rejected nodes. Those with equal reasons share a row, except in wide tables."""
-    alike: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
+    equivalent: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
     for node in nodes:
         single = (node["node"], *view.of_node(node["node"])) if view.wide else ()
-        alike.setdefault((*single, _why(node), _eviction(node["preemption"])), []).append(node)
-    evicting = any(eviction for *_, eviction in alike)
+        equivalent.setdefault((*single, _why(node), _eviction(node["preemption"])), []).append(node)
+    evicting = any(eviction for *_, eviction in equivalent)
     rows, kinds = [], []
-    for (*zone, why, eviction), same in alike.items():
+    for (*zone, why, eviction), same in equivalent.items():
         names = [node["node"] for node in same]
         more = [eviction] if evicting else []
         rows.append((view.listed(names, 4), *zone[1:], why, *more))

@@ -21,11 +21,17 @@ def families_report(families: Collection[Family]) -> RenderableType:
     return Group(*section("Generator families", ("name", "title"), rows, most=len(rows))[1:])
 
 
-def knobs_report(family: Family) -> RenderableType:
+def parameters_report(family: Family) -> RenderableType:
     """Return the parameters of a family."""
     rows = [
-        (knob.name, str(knob.default), knob.values, knob.unit or "\N{EN DASH}", knob.about)
-        for knob in family.knobs
+        (
+            parameter.name,
+            str(parameter.default),
+            parameter.values,
+            parameter.unit or "\N{EN DASH}",
+            parameter.about,
+        )
+        for parameter in family.knobs
     ]
     columns = ("knob", "default", "values", "unit", "description")
     return Group(

@@ -118,7 +118,7 @@ def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
         axes.set_xlabel("nodes, fullest first")
         axes.set_ylabel("requested / allocatable")
         axes.set_ylim(0, 1.05)
-        axes.xaxis.set_major_locator(_whole_numbers())
+        axes.xaxis.set_major_locator(_integer_ticks())
     figure.axes[0].legend(frameon=False)
     return figure
 
@@ -138,7 +138,7 @@ def tiers(rounds: Rounds) -> Figure:
         axes.scatter(*marks, marker="|", s=260, color="black", label="bound")
     axes.set_yticks(range(len(rows)), [row["name"] for row in rows])
     axes.invert_yaxis()
-    axes.xaxis.set_major_locator(_whole_numbers())
+    axes.xaxis.set_major_locator(_integer_ticks())
     axes.legend(frameon=False)
     return figure
 
@@ -161,7 +161,7 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
             if known:
                 axes.step(*zip(*known, strict=True), style, where="post", color=colour, label=label)
         axes.set_title(row["tier"], fontsize=9)
-        axes.yaxis.set_major_locator(_whole_numbers())
+        axes.yaxis.set_major_locator(_integer_ticks())
     figure.axes[0].legend(frameon=False)
     figure.axes[-1].set_xlabel("seconds")
     return figure
@@ -201,7 +201,7 @@ def timeline(timelines: Mapping[str, Timeline]) -> Figure:
             axes.step(line.seconds, line.series[name], where="post", color=_COLOURS.get(run), label=run)
         axes.set_ylabel(name, fontsize=8)
         axes.set_ylim(bottom=0)
-        axes.yaxis.set_major_locator(_whole_numbers())
+        axes.yaxis.set_major_locator(_integer_ticks())
     if shown:
         figure.axes[0].legend(frameon=False)
         figure.axes[-1].set_xlabel("seconds")
@@ -223,13 +223,13 @@ def front(found: Rebalance) -> Figure:
         axes.scatter(*marks, marker="_", s=160, color="black", label="bound")
     axes.set_xlabel("move limit")
     axes.set_ylabel(points[0].tiers[0].name if points else "")
-    axes.xaxis.set_major_locator(_whole_numbers())
-    axes.yaxis.set_major_locator(_whole_numbers())
+    axes.xaxis.set_major_locator(_integer_ticks())
+    axes.yaxis.set_major_locator(_integer_ticks())
     axes.legend(frameon=False)
     return figure
 
 
-def _whole_numbers() -> Locator:
+def _integer_ticks() -> Locator:
     from matplotlib.ticker import MaxNLocator
 
     return MaxNLocator(integer=True)

@@ -36,13 +36,13 @@ def group_rows(document: Mapping[str, Any], view: View) -> Iterator[tuple[str, s
         victims = entry["victims"]
         evicted = f"evicts {view.listed(victims)}" if victims else ""
         because = ": ".join(part for part in (entry.get("message", ""), evicted) if part)
-        yield (*_told(entry, "", str(len(entry["pods"])), entry["result"]), because)
+        yield (*_cells(entry, "", str(len(entry["pods"])), entry["result"]), because)
         for node in entry.get("groups", ()):
             if _name(node) != _name(entry):
-                yield (*_told(node, "  ", "", node["status"]), node.get("message", ""))
+                yield (*_cells(node, "  ", "", node["status"]), node.get("message", ""))
 
 
-def _told(entry: Mapping[str, Any], indent: str, pods: str, result: str) -> tuple[str, str, Text, str]:
+def _cells(entry: Mapping[str, Any], indent: str, pods: str, result: str) -> tuple[str, str, Text, str]:
     placement = entry["placement"]
     where = "" if placement is None else placement or "everywhere"
     return f"{indent}{_name(entry)}", pods, Text(result, style=_STYLES[result]), where

@@ -60,9 +60,9 @@ def _why(verdict: Verdict) -> str:
     if not verdict.events:
         return "no event for the scheduler"
     deciding = [item for item in verdict.events if item.answer.queue] or list(verdict.events)
-    told = dict.fromkeys(_told(item) for item in deciding)
-    return "; ".join(told)
+    descriptions = dict.fromkeys(_describe(item) for item in deciding)
+    return "; ".join(descriptions)
 
 
-def _told(item: EventVerdict) -> str:
+def _describe(item: EventVerdict) -> str:
     return f"{item.event}: {item.answer.why}"

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
     from pathlib import Path
 
-_UNHEARD = 1000
+_PROGRESS_EVERY = 1000
 
 
 def write_manifests(
@@ -38,14 +38,14 @@ def write_manifests(
     OSError
         If standard output cannot.
     """
-    heard = _heard(objects, watch)
+    tracked = _with_progress(objects, watch)
     if form == "json":
         with snapshot_file(path) as items:
-            for item in heard:
+            for item in tracked:
                 items.add(item)
         return
     with output_file(path) as file, packed(path, file) as write:
-        for item in heard:
+        for item in tracked:
             write(_document(item))
 
 
@@ -73,9 +73,11 @@ def prepare_folder(folder: Path, names: Sequence[str], force: bool) -> None:
         raise KubestowError(f"{folder}: already contains {min(there)}; --force overwrites it")
 
 
-def _heard(objects: Iterable[Mapping[str, Any]], watch: ProgressListener) -> Iterable[Mapping[str, Any]]:
+def _with_progress(
+    objects: Iterable[Mapping[str, Any]], watch: ProgressListener
+) -> Iterable[Mapping[str, Any]]:
     for number, item in enumerate(objects):
-        if number % _UNHEARD == 0:
+        if number % _PROGRESS_EVERY == 0:
             watch("writing: objects", number)
         yield item
 

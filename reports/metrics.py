@@ -22,7 +22,7 @@ Values = float | dict[str, float]
 class _Kind(NamedTuple):
     """A gauge's help text and optional label."""
 
-    words: str
+    help_text: str
     label: str = ""
 
 
@@ -111,13 +111,13 @@ class Metrics(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics for a scrape."""
         for name, value in self._values.items():
-            words, label = GAUGES[name]
-            gauge = GaugeMetricFamily(name, words, labels=[label] if label else [])
+            help_text, label = GAUGES[name]
+            gauge = GaugeMetricFamily(name, help_text, labels=[label] if label else [])
             for key, number in value.items() if isinstance(value, dict) else [("", value)]:
                 gauge.add_metric([key] if label else [], number)
             yield gauge
-        for name, words in COUNTERS.items():
-            yield CounterMetricFamily(name, words, value=self._counts[name])
+        for name, help_text in COUNTERS.items():
+            yield CounterMetricFamily(name, help_text, value=self._counts[name])
 
     def text(self) -> str:
         """Return everything in the text format of Prometheus."""

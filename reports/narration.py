@@ -17,17 +17,17 @@ _BETWEEN: Final = 1.0
 """Seconds between two lines about the same tier."""
 
 
-def what_was_read(snapshot: Snapshot) -> str:
+def describe_input(snapshot: Snapshot) -> str:
     """Return how many objects of each kind an input has, and how many pods are still to be placed."""
     parts = (getattr(snapshot, item.name) for item in fields(snapshot))
     objects = [item for part in parts if isinstance(part, tuple) for item in part]
     kinds = Counter(item.kind for item in objects if isinstance(item, KubeObject))
-    told = ", ".join(f"{number} {kind}" for kind, number in kinds.items()) or "nothing"
+    counts = ", ".join(f"{number} {kind}" for kind, number in kinds.items()) or "nothing"
     waiting = sum(not pod.spec.node_name and not pod.is_terminal for pod in snapshot.pods)
-    return f"{snapshot.name}: read {told}; {count(waiting, 'pod')} without a node"
+    return f"{snapshot.name}: read {counts}; {count(waiting, 'pod')} without a node"
 
 
-def what_was_solved(plan: Plan) -> str:
+def describe_solve(plan: Plan) -> str:
     """Describe the model size, the proof status and the replay."""
     stats = plan.stats
     model = f"{count(stats.variables, 'variable')}, {count(stats.constraints, 'constraint')}"
@@ -41,14 +41,14 @@ class Narrator:
 
     Parameters
     ----------
-    say : callable
+    write : callable
         Takes one line.
     """
 
-    def __init__(self, say: Callable[[str], None]) -> None:
-        self._say = say
+    def __init__(self, write: Callable[[str], None]) -> None:
+        self._write = write
         self._start = time.monotonic()
-        self._told: tuple[str, int | None, int | None] | None = None
+        self._last: tuple[str, int | None, int | None] | None = None
         self._next = self._start
         self._phase = ""
 
@@ -56,14 +56,14 @@ class Narrator:
         """Record the progress of the search."""
         now = time.monotonic()
         state = (progress.tier, progress.incumbent, progress.bound)
-        same_tier = self._told is not None and self._told[0] == progress.tier
-        if state == self._told or (same_tier and now < self._next):
+        same_tier = self._last is not None and self._last[0] == progress.tier
+        if state == self._last or (same_tier and now < self._next):
             return
-        self._told, self._next = state, now + _BETWEEN
-        self._say(describe(progress, now - self._start))
+        self._last, self._next = state, now + _BETWEEN
+        self._write(describe(progress, now - self._start))
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
         """Record that a step has begun."""
         if phase != self._phase:
             self._phase = phase
-            self._say(describe(Step(phase), time.monotonic() - self._start))
+            self._write(describe(Step(phase), time.monotonic() - self._start))

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 STANDARD_OUTPUT = "-"
-_NAMES_OF_IT: Final = (STANDARD_OUTPUT, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1")
+_STDOUT_PATHS: Final = (STANDARD_OUTPUT, "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1")
 
 
 class OutputFile:
@@ -37,11 +37,11 @@ class OutputFile:
     """
 
     def __init__(self, path: str) -> None:
-        self._path = STANDARD_OUTPUT if path in _NAMES_OF_IT else path
+        self._path = STANDARD_OUTPUT if path in _STDOUT_PATHS else path
         named = Path(path)
         self._place = named.resolve()
         self._draft: Path | None = None
-        with self._told():
+        with self._write_errors():
             if self._path == STANDARD_OUTPUT:
                 sys.stdout.flush()
                 self._file: IO[bytes] = sys.stdout.buffer
@@ -61,12 +61,12 @@ class OutputFile:
 
     def write_bytes(self, content: bytes) -> None:
         """Add bytes."""
-        with self._told():
+        with self._write_errors():
             self._file.write(content)
 
     def keep(self) -> None:
         """Move the complete file into place."""
-        with self._told():
+        with self._write_errors():
             self._file.flush()
             if self._path != STANDARD_OUTPUT:
                 self._file.close()
@@ -82,7 +82,7 @@ class OutputFile:
             self._draft.unlink(missing_ok=True)
 
     @contextmanager
-    def _told(self) -> Iterator[None]:
+    def _write_errors(self) -> Iterator[None]:
         try:
             yield
         except OSError as error:
@@ -100,7 +100,7 @@ def require_writable(path: str) -> None:
         If it cannot.
     """
     # A pipe or device must be opened only once, by its writer.
-    if path not in _NAMES_OF_IT and (Path(path).is_file() or not Path(path).exists()):
+    if path not in _STDOUT_PATHS and (Path(path).is_file() or not Path(path).exists()):
         OutputFile(path).drop()
 
 

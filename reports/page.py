@@ -11,7 +11,7 @@ ROWS: Final = 40
 #: The row limit on very short terminals.
 LEAST_ROWS: Final = 10
 
-_BESIDE: Final = 5
+_RESERVED_LINES: Final = 5
 """Lines of a terminal that are not a table's rows: title, headings, rule, last line, prompt."""
 
 
@@ -45,4 +45,4 @@ class Page(Console):
             return None
         if not self.file.isatty():
             return ROWS
-        return max(LEAST_ROWS, min(ROWS, self.size.height - _BESIDE))
+        return max(LEAST_ROWS, min(ROWS, self.size.height - _RESERVED_LINES))

@@ -160,9 +160,9 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         red = Text(violates, style="red")
         row: tuple[RenderableType, ...] = (eviction.pod, *about, eviction.node, *zone, beneficiary, red)
         rows.append(row)
-        for_whom = "" if preemptor else beneficiary
+        displaced_by = "" if preemptor else beneficiary
         blanks = ("",) * (len(row) - 3)
-        kinds.append(Kind([eviction.pod], (*blanks, for_whom, violates)))
+        kinds.append(Kind([eviction.pod], (*blanks, displaced_by, violates)))
     columns = ("pod", *view.about_pod, "node", *view.about_node, "preemptor", "violates")
     return section("Evictions", columns, rows, view.numbers, "evictions", kinds=kinds)
 

@@ -78,7 +78,7 @@ class ProgressReport:
         self._console = console(file)
         usual = TERMINAL_PACE if self._console.is_terminal else PLAIN_PACE
         self._pace = usual if pace is None else pace
-        self._news: Progress | Step | None = None
+        self._latest: Progress | Step | None = None
         self._done = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
 
@@ -96,11 +96,11 @@ class ProgressReport:
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress of the search."""
-        self._news = progress
+        self._latest = progress
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
         """Record the progress of a phase."""
-        self._news = Step(phase, done, total)
+        self._latest = Step(phase, done, total)
 
     def _write(self) -> None:
         first, between = self._pace
@@ -114,9 +114,9 @@ class ProgressReport:
             self._repeat(between, self._console.print, start)
 
     def _repeat(self, between: float, show: Callable[[Text], None], start: float) -> None:
-        show(Text(describe(self._news, time.monotonic() - start)))
+        show(Text(describe(self._latest, time.monotonic() - start)))
         while not self._done.wait(between):
-            show(Text(describe(self._news, time.monotonic() - start)))
+            show(Text(describe(self._latest, time.monotonic() - start)))
 
 
 def describe(progress: Progress | Step | None, seconds: float) -> str:

@@ -46,12 +46,12 @@ def proof_of(tiers: tuple[PurchaseTier, ...]) -> str:
 
 def _saving(found: Provision) -> list[RenderableType]:
     if found.saved is None:
-        words = "the heuristics below place fewer pods" if found.heuristics else ""
+        text = "the heuristics below place fewer pods" if found.heuristics else ""
     elif found.saved:
-        words = f"{money(found.saved)} less than the cheapest heuristic below"
+        text = f"{money(found.saved)} less than the cheapest heuristic below"
     else:
-        words = "as cheap as the cheapest heuristic below"
-    return [Text(f"  {words}")] if words else []
+        text = "as cheap as the cheapest heuristic below"
+    return [Text(f"  {text}")] if text else []
 
 
 def _groups(purchase: Purchase) -> list[RenderableType]:

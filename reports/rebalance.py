@@ -95,7 +95,7 @@ def _tiers(found: Rebalance) -> list[RenderableType]:
 def _front(found: Rebalance) -> list[RenderableType]:
     if not found.front:
         return []
-    names = [tier.name for tier in found.front[0].tiers if _tells(found.front, tier.name)]
+    names = [tier.name for tier in found.front[0].tiers if _is_informative(found.front, tier.name)]
     rows: list[tuple[str | Text, ...]] = [
         (str(point.max_moves), *_gains(found, point, names), _proof(point)) for point in found.front
     ]
@@ -106,7 +106,7 @@ def _front(found: Rebalance) -> list[RenderableType]:
     return section("Gain for each number of moves", (*columns, ""), rows, numbers, "points")
 
 
-def _tells(front: tuple[FrontPoint, ...], name: str) -> bool:
+def _is_informative(front: tuple[FrontPoint, ...], name: str) -> bool:
     """Whether to show a tier: the first always, others if they are nonzero at some point."""
     values = {tier.value for point in front for tier in point.tiers if tier.name == name}
     return front[0].tiers[0].name == name or values != {0}

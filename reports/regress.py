@@ -22,7 +22,7 @@ _ORDER = (
     *("contradiction", "worse", "missing", "failed", "changed", "dropped", "new", "incomplete"),
     *("better", "tighter", "equal"),
 )
-_WORDS = {
+_LABELS = {
     "contradiction": "in contradiction",
     "missing": "missing",
     "incomplete": "recorded with different tiers",
@@ -45,9 +45,9 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     ]
     for item in result.instances:
         parts += [
-            Text(f"contradiction: {item.instance}, {round_.scheduler}: {words}")
+            Text(f"contradiction: {item.instance}, {round_.scheduler}: {detail}")
             for round_ in item.rounds
-            for words in round_.contradictions
+            for detail in round_.contradictions
         ]
     if result.timing is not None:
         parts += _timing(result.timing)
@@ -64,9 +64,9 @@ def verdict_of(item: JudgedInstance) -> str:
 def conclusion(result: Regression) -> str:
     """Return a one-sentence conclusion."""
     verdicts = Counter(verdict_of(item) for item in result.instances)
-    told = [f"{verdicts[word]} {_WORDS.get(word, word)}" for word in reversed(_ORDER) if verdicts[word]]
+    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in reversed(_ORDER) if verdicts[word]]
     return (
-        f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(told) or 'none'}"
+        f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(counts) or 'none'}"
         f"{'; interrupted' if result.interrupted else ''}"
     )
 
@@ -74,13 +74,15 @@ def conclusion(result: Regression) -> str:
 def failures(result: Regression) -> str:
     """Return how many instances do not pass a check, and why, in a line."""
     verdicts = Counter(verdict_of(item) for item in result.instances if not item.holds)
-    told = [f"{verdicts[word]} {_WORDS.get(word, word)}" for word in _ORDER if verdicts[word]]
+    counts = [f"{verdicts[word]} {_LABELS.get(word, word)}" for word in _ORDER if verdicts[word]]
     timing = result.timing
     if timing is not None and timing.slower:
-        told.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")
+        counts.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")
     if timing is not None and any(item.error for item in timing.instances):
-        told.append("not timed: " + ", ".join(item.instance or "" for item in timing.instances if item.error))
-    return "; ".join(told)
+        counts.append(
+            "not timed: " + ", ".join(item.instance or "" for item in timing.instances if item.error)
+        )
+    return "; ".join(counts)
 
 
 def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:

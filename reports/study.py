@@ -16,7 +16,7 @@ CSV_COLUMNS = (
     *("seconds", "greedySeconds", "tier", "sense", "optimal", "bound", "gap", "proven", "greedy", "error"),
 )
 
-_WORDS = ("instance", "greedy differs in", "")
+_TEXT_COLUMNS = ("instance", "greedy differs in", "")
 """Columns that are aligned on the left."""
 
 
@@ -32,7 +32,7 @@ def study_report(study: Study, *, wide: bool = False) -> RenderableType:
         *(["greedy's seconds"] if wide else []),
         "",
     )
-    numbers = [k for k, column in enumerate(columns) if column not in _WORDS]
+    numbers = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
     table = section("Instances", columns, rows, numbers, "instances")
     return Group(Text(conclusion(study), style="bold"), *table, *_given(study))
 
@@ -77,16 +77,16 @@ def study_csv(study: Study) -> str:
     columns = (*CSV_COLUMNS, *(("given", "givenAdmissible") if external else ()))
     writer.writerow(columns)
     for item in study.instances:
-        whole = item.model_dump(by_alias=True)
+        fields = item.model_dump(by_alias=True)
         tiers = [{**tier.model_dump(by_alias=True), "tier": tier.name} for tier in item.tiers]
         for tier in tiers or [{}]:
-            cells = {**whole, **tier}
+            cells = {**fields, **tier}
             writer.writerow(cell(cells.get(column)) for column in columns)
     return file.getvalue()
 
 
 def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
-    tier = _told(item)
+    tier = _shown_tier(item)
     values = ("", "", "") if tier is None else (str(tier.optimal), str(tier.greedy), str(tier.bound))
     if item.status == ERROR:
         return (item.instance, *[""] * (9 if wide else 7), f"failed: {item.error}")
@@ -108,7 +108,7 @@ def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
     )
 
 
-def _told(item: StudiedInstance) -> StudiedTier | None:
+def _shown_tier(item: StudiedInstance) -> StudiedTier | None:
     """Return the first tier that differs, or else the first unproven one."""
     wanted = (t for t in item.tiers if t.name == item.first_difference)
     return next(wanted, next((t for t in item.tiers if not t.proven), None))

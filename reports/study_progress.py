@@ -44,7 +44,7 @@ class StudyProgress(Pace):
             transient=True,
         )
         self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._now_and_then, daemon=True)
+        self._thread = threading.Thread(target=self._log_periodically, daemon=True)
 
     def __enter__(self) -> Self:
         """Begin to write."""
@@ -68,23 +68,23 @@ class StudyProgress(Pace):
         """See `studies.execute.Listener`."""
         super().finished(run, solved)
         if not self._console.is_terminal:
-            self._say(f"{line(self, run, solved)}; {pace(self)}")
+            self._write(f"{line(self, run, solved)}; {pace(self)}")
         elif solved.rows[0].status == ERROR:
-            self._say(line(self, run, solved))
+            self._write(line(self, run, solved))
 
-    def _now_and_then(self) -> None:
+    def _log_periodically(self) -> None:
         while not self._ended.wait(_BETWEEN):
-            self._say("; ".join(describe(self).splitlines()))
+            self._write("; ".join(describe(self).splitlines()))
 
-    def _say(self, words: str) -> None:
-        self._console.print(Text(f"kubestow: {shown(words)}"), soft_wrap=True)
+    def _write(self, message: str) -> None:
+        self._console.print(Text(f"kubestow: {shown(message)}"), soft_wrap=True)
 
 
 def line(study: Pace, run: Run, solved: Solved) -> str:
     """Describe a finished run."""
     first = solved.rows[0]
-    told = f"failed: {first.error}" if first.status == ERROR else f"{first.status}, {first.seconds} s"
-    return f"{study.done} of {study.total}: {run}: {told}"
+    outcome = f"failed: {first.error}" if first.status == ERROR else f"{first.status}, {first.seconds} s"
+    return f"{study.done} of {study.total}: {run}: {outcome}"
 
 
 def pace(study: Pace) -> str:

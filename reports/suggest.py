@@ -34,11 +34,11 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
 def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:
     kind, _, key = answer.subject.partition(" ")
     name = key if kind == "Pod" else f"group {key}"
-    alike = f" and {count(len(answer.alike), 'pod')} like it" if answer.alike else ""
+    similar = f" and {count(len(answer.alike), 'pod')} like it" if answer.alike else ""
     if answer.alike and answer.answer in ("suggestions", "placed"):  # the answer holds for this pod only
-        alike = f", one of {len(answer.alike) + 1} similar pending pods,"
+        similar = f", one of {len(answer.alike) + 1} similar pending pods,"
     title = Text.assemble(
-        (f"{document.instance}: {name}{alike}", "bold"),
+        (f"{document.instance}: {name}{similar}", "bold"),
         (f" {_verdict(answer)}", _STYLES.get(answer.answer, "red")),
         f" (priority {answer.priority})",
     )

@@ -162,8 +162,8 @@ def _boxes(topology: Topology, signs: _Signs) -> list[RenderableType]:
     if wide:
         parts.append(Boxes(wide, narrow))
     if topology.devices:
-        words = ("  devices of several domains ", "dim")
-        parts.append(Text.assemble(words, _devices(topology.devices, signs)))
+        caption = ("  devices of several domains ", "dim")
+        parts.append(Text.assemble(caption, _devices(topology.devices, signs)))
     return parts
 
 
@@ -278,7 +278,7 @@ def _groups(topology: Topology, signs: _Signs) -> list[RenderableType]:
 
 
 def _legend(topology: Topology, signs: _Signs) -> list[RenderableType]:
-    words = [f"{sign} {meaning}" for sign, meaning in _MEANINGS.items() if sign in signs.used]
+    caption = [f"{sign} {meaning}" for sign, meaning in _MEANINGS.items() if sign in signs.used]
     if not topology.groups:
-        words = [word.replace("other ", "") for word in words]
-    return [Text(""), Text("  " + ", ".join(words), style="dim")] if words else []
+        caption = [word.replace("other ", "") for word in caption]
+    return [Text(""), Text("  " + ", ".join(caption), style="dim")] if caption else []

@@ -30,7 +30,7 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             cycle["node"] or "",
             *view.of_node(cycle["node"]),
             _score(cycle),
-            _said(cycle),
+            _outcome(cycle),
         )
         for cycle in shown
     ]
@@ -60,11 +60,11 @@ def _score(cycle: Mapping[str, Any]) -> str:
 def _kind(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's reason in a form that similar cycles share."""
     if cycle["result"] == "unschedulable":
-        return reason(_said(cycle))
+        return reason(_outcome(cycle))
     return "evicts pods" if cycle.get("victims") else ""
 
 
-def _said(cycle: Mapping[str, Any]) -> str:
+def _outcome(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's message, victims, or rejected node counts by plugin."""
     if cycle["result"] == "unschedulable":
         return str(cycle.get("message", ""))

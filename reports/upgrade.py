@@ -32,22 +32,22 @@ def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
         Text(f"  {new}: {summary(upgrade.after)}"),
         *view.remark,
         Text(""),
-        Text(what_changes(upgrade), style="bold"),
+        Text(upgrade_conclusion(upgrade), style="bold"),
     ]
     return Group(*parts, *_tiers(upgrade), *_pods(upgrade, view))
 
 
-def what_changes(upgrade: Upgrade) -> str:
+def upgrade_conclusion(upgrade: Upgrade) -> str:
     """Return a one-sentence conclusion."""
     if not upgrade.pods:
         return "The upgrade changes nothing here: every pod has the same outcome."
     numbers = Counter(pod.change for pod in upgrade.pods)
-    told = [
+    effects = [
         f"{count(numbers[change], 'pod')} would {verb}"
         for change, (verb, _) in _MEANING.items()
         if numbers[change]
     ]
-    return f"After the upgrade {', '.join(told)}."
+    return f"After the upgrade {', '.join(effects)}."
 
 
 def _tiers(upgrade: Upgrade) -> list[RenderableType]:

@@ -29,7 +29,7 @@ _MEANING: Final[dict[Fate, tuple[str, str]]] = {
 }
 """Each effect on a pod, worded for the summary and for the table, most important first."""
 
-_ORDER: Final = {fate: number for number, fate in enumerate(_MEANING)}
+_ORDER: Final = {kind: number for number, kind in enumerate(_MEANING)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
@@ -89,26 +89,26 @@ def _scenario(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     title = f": {scenario.title}" if scenario.title else ""
     parts: list[RenderableType] = [Text(""), Text.assemble((scenario.name, "bold"), title)]
     parts += [Text(f"  {line}") for line in _effects(scenario, view)]
-    parts += [Text(line, style="bold") for line in what_changes(scenario)]
+    parts += [Text(line, style="bold") for line in _conclusions(scenario)]
     return [*parts, *_tiers(scenario), *_pods(scenario, view)]
 
 
 def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
     """Describe a scenario's direct effects, before scheduling."""
-    made_again = [item.pod for item in scenario.made_again]
+    recreated = [item.pod for item in scenario.made_again]
     rows = (
         ("new nodes", scenario.new_nodes),
         ("removed nodes", scenario.lost_nodes),
         ("lost pods", scenario.lost),
-        ("recreated pods", view.shown(made_again)),
+        ("recreated pods", view.shown(recreated)),
         ("new pods", view.shown(scenario.new_pods)),
         ("removed pods", view.shown(scenario.removed)),
     )
-    lines = [f"{words}: {view.listed(names)}" for words, names in rows if names]
+    lines = [f"{caption}: {view.listed(names)}" for caption, names in rows if names]
     return [*lines, *(f"note: {note}" for note in scenario.notes)]
 
 
-def what_changes(scenario: WhatIfScenario) -> list[str]:
+def _conclusions(scenario: WhatIfScenario) -> list[str]:
     """Summarise a scenario's effect on the pods, in the best plan and with greedy."""
     optimal, greedy = _summary(scenario.pods), _summary(scenario.greedy_pods)
     if not optimal and not greedy:
@@ -126,7 +126,7 @@ def _summary(pods: tuple[WhatIfPod, ...]) -> str:
     if not counts:
         return ""
     (number, effect), *others = counts
-    return ", ".join([f"{count(number, 'pod')} {effect}", *(f"{n} {words}" for n, words in others)])
+    return ", ".join([f"{count(number, 'pod')} {effect}", *(f"{n} {caption}" for n, caption in others)])
 
 
 def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
@@ -140,13 +140,13 @@ def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
             ),
         )
         for tier in scenario.tiers
-        if _says_something(tier)
+        if _is_informative(tier)
     ]
     columns = ("tier", "before", "bound", "greedy", "after", "bound", "greedy", "")
     return section("Tiers, most important first", columns, rows, range(1, 7), "tiers")
 
 
-def _says_something(tier: WhatIfTier) -> bool:
+def _is_informative(tier: WhatIfTier) -> bool:
     return any(value and (value.optimal or value.greedy) for value in (tier.before, tier.after))
 
 
@@ -180,8 +180,8 @@ def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     ]
 
 
-def _table(title: str, fates: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
-    pods = [pod for pod in fates if view.shows(pod.pod)]
+def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
+    pods = [pod for pod in affected if view.shows(pod.pod)]
     rows: list[tuple[RenderableType, ...]] = [
         (
             pod.pod,

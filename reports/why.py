@@ -16,7 +16,7 @@ from .words import count, listed
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-_BEARING = ("preemptionPolicy", "guard", "budget", "terminating")
+_VICTIM_RULES = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of rules that decide which running pods stay."""
 
 _RULES = ("rule", "of", "without it")
@@ -44,7 +44,7 @@ def headline(document: Mapping[str, Any]) -> str:
         case "placed":
             sentence = ""
         case "atACost":
-            sentence = _paying(document)
+            sentence = _displaced(document)
         case "placeable":
             sentence = f"{_place(document)}."
         case _:
@@ -109,14 +109,14 @@ def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
-    lines: list[RenderableType] = [Text(_paying(document), "bold")]
+    lines: list[RenderableType] = [Text(_displaced(document), "bold")]
     lines.append(Text(_difference(document["status"], document["tier"])))
     nodes = sorted(set(document["placed"].values()))
     lines.append(Text(f"It would be on {listed(nodes, 4)}."))
     return lines
 
 
-def _paying(document: Mapping[str, Any]) -> str:
+def _displaced(document: Mapping[str, Any]) -> str:
     """Name the pods that a placement displaces."""
     left, evicted = document["leftOut"], document["evicted"]
     paying = []
@@ -247,7 +247,7 @@ def _sum(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any]) -> str:
         most, wanted = (_amount(resource, value) for value in (free, parse_quantity(mine[0]["wanted"])))
         nodes = f"{mine[0]['node']}" if len(mine) == 1 else f"any of {count(len(mine), 'node')}"
         sentences.append(f"{wanted} {resource} requested, at most {most} can be freed on {nodes}")
-    sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _BEARING]
+    sentences += [f"{row['object']}: {row['text']}" for row in core if row["kind"] in _VICTIM_RULES]
     others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
     rest = [
         f"{count(number, 'other node')}: {core[place]['text']}{_fewest(core[place])}"
@@ -305,9 +305,9 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
 
 def _proof(document: Mapping[str, Any]) -> RenderableType:
     asked = count(document["roundsAsked"], "round")
-    words = {
+    phrase = {
         "counting": "Proven by counting",
         "countingByDomain": "Proven by counting per domain",
         "search": "Proven by the solver",
     }[document["proof"]["kind"]]
-    return Text(f"\n{words}; {asked} solved to show that the set is minimal.", "dim")
+    return Text(f"\n{phrase}; {asked} solved to show that the set is minimal.", "dim")

@@ -81,7 +81,7 @@ def _waiting(
         yield snapshot
 
 
-def _ignore(number: int, news: Any) -> None:
+def _ignore(number: int, update: Any) -> None:
     """Ignore progress within an instance."""
 
 

@@ -102,12 +102,12 @@ def execute(
             sent.append(run)
             yield replace(run, instance=replace(run.instance, origin=origin))
 
-    def hear(number: int, news: object) -> None:
+    def on_update(number: int, update: object) -> None:
         listener.started(sent[number])
 
     try:
         with engine_for(options, max(1, len(waiting)), apart=True) as engine:
-            for number, result in engine.run(work, None, pieces(), hear):
+            for number, result in engine.run(work, None, pieces(), on_update):
                 run = sent[number]
                 solved: Solved = failed(run, str(result.error)) if isinstance(result, Lost) else result
                 if solved.interrupted:

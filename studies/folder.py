@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 MANIFEST: Final = "study.json"
 _RUNS: Final = "runs"
-_TOGETHER: Final = "all-"
+_COMPACTED: Final = "all-"
 _LAYOUT: Final = 1
 """The version of the folder's layout."""
 
@@ -122,8 +122,8 @@ class StudyFolder:
     def _parts(self) -> list[Path]:
         """Return the part files: compacted ones first, oldest first."""
         files = list((self.path / _RUNS).glob(f"[!.]*.{self.form}"))
-        together = [file for file in files if file.name.startswith(_TOGETHER)]
-        return [*sorted(together, key=_number), *sorted(set(files) - set(together))]
+        compacted = [file for file in files if file.name.startswith(_COMPACTED)]
+        return [*sorted(compacted, key=_number), *sorted(set(files) - set(compacted))]
 
 
 class StudyWriter(StudyFolder):
@@ -139,14 +139,14 @@ class StudyWriter(StudyFolder):
         """
         write(self.path / _RUNS / f"{rows[0].run}.{self.form}", encode(rows, self.form))
 
-    def put_together(self) -> None:
+    def compact(self) -> None:
         """Compact all parts into one file. A kill leaves only identical duplicates."""
         parts = self._parts()
         if len(parts) < 2:
             return
-        number = 1 + max((_number(part) for part in parts if part.name.startswith(_TOGETHER)), default=0)
+        number = 1 + max((_number(part) for part in parts if part.name.startswith(_COMPACTED)), default=0)
         rows = [row for run in self.rows().values() for row in run]
-        write(self.path / _RUNS / f"{_TOGETHER}{number:06d}.{self.form}", encode(rows, self.form))
+        write(self.path / _RUNS / f"{_COMPACTED}{number:06d}.{self.form}", encode(rows, self.form))
         for part in parts:
             part.unlink()
 
@@ -215,9 +215,9 @@ def writing(
         }
         write(place / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))
         folder = StudyWriter(place)
-        folder.put_together()
+        folder.compact()
         yield folder
-        folder.put_together()
+        folder.compact()
 
 
 def detects_release(path: str | Path) -> bool:
@@ -244,10 +244,10 @@ def _manifest(path: Path) -> dict[str, Any] | None:
 
 
 def _refuse_others(place: Path) -> None:
-    strange = [entry.name for entry in place.iterdir() if entry.name not in (LOCK, _RUNS)]
-    strange += [f"{_RUNS}/{entry.name}" for entry in (place / _RUNS).iterdir()]
-    if strange:
-        raise KubestowError(f"{place}: contains {min(strange)} but no study; use a new folder")
+    unrelated = [entry.name for entry in place.iterdir() if entry.name not in (LOCK, _RUNS)]
+    unrelated += [f"{_RUNS}/{entry.name}" for entry in (place / _RUNS).iterdir()]
+    if unrelated:
+        raise KubestowError(f"{place}: contains {min(unrelated)} but no study; use a new folder")
 
 
 def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, versions: Mapping[str, str]) -> None:
@@ -262,5 +262,5 @@ def _refuse_mixture(place: Path, known: Mapping[str, Any], form: Format, version
 
 
 def _number(part: Path) -> int:
-    digits = part.name.removeprefix(_TOGETHER).partition(".")[0]
+    digits = part.name.removeprefix(_COMPACTED).partition(".")[0]
     return int(digits) if digits.isdigit() else 0

@@ -77,12 +77,12 @@ class Instance:
         return {"name": self.name, "sha256": self.digest, **self.origin.definition()}
 
 
-def beside(file: str, path: str) -> str:
+def resolve_path(file: str, path: str) -> str:
     """Resolve a path that is relative to the study file."""
     return str(Path(file).parent / path) if file != "-" else path
 
 
-def there(file: str, field: str, path: str) -> str:
+def existing_path(file: str, field: str, path: str) -> str:
     """Resolve a file or folder that a study file names, and require it to exist.
 
     Raises
@@ -90,7 +90,7 @@ def there(file: str, field: str, path: str) -> str:
     InputError
         If it does not exist.
     """
-    found = beside(file, path)
+    found = resolve_path(file, path)
     if not Path(found).exists():
         raise InputError(file, "", field, f"{path}: no such file")
     return found

@@ -14,7 +14,7 @@ from ..instances.parsing.files import read_file
 from ..instances.what_if.file import parse_profile, read_changes
 from ..models.inputs.changes import ChangeSet, UseProfile
 from .external import PYTHON, ExternalScheduler
-from .origins import Instance, beside, digest_of, there
+from .origins import Instance, digest_of, existing_path, resolve_path
 from .sources import instances_of
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
 
 def _external(own: OwnScheduler, file: str) -> External:
     scheduler = ExternalScheduler.of(
-        own.command or PYTHON + own.python, math.inf, own.name, beside(file, ".")
+        own.command or PYTHON + own.python, math.inf, own.name, resolve_path(file, ".")
     )
     return External(own, scheduler, scheduler.digest())
 
@@ -114,11 +114,11 @@ def _external(own: OwnScheduler, file: str) -> External:
 def _conditions(variant: Variant, file: str, place: str) -> Conditions:
     files, changes = [], []
     if variant.configuration is not None:
-        path = there(file, f"{place}.configuration", variant.configuration)
+        path = existing_path(file, f"{place}.configuration", variant.configuration)
         files.append(read_file(path, "one KubeSchedulerConfiguration"))
         changes.append(ChangeSet(name=path, changes=(UseProfile(parse_profile(*files[-1])),)))
     for number, written in enumerate(variant.changes):
-        path = there(file, f"{place}.changes[{number}]", written)
+        path = existing_path(file, f"{place}.changes[{number}]", written)
         files.append(read_file(path, "one file of changes"))
         changes.append(read_changes(path, the_document(*files[-1], "changes")))
     return Conditions(variant, tuple(changes), tuple(digest_of([each]) for each in files))

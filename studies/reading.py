@@ -39,11 +39,11 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
     try:
         return file, StudyFile.model_validate(raw)
     except ValidationError as error:
-        place, words = first_fault(error)
+        place, message = first_fault(error)
         fault = error.errors(include_url=False)[0]
         if fault["type"] == "extra_forbidden":
-            words = f"unknown field; choose from {', '.join(_known(fault['loc'][:-1]))}"
-        raise InputError(file, "", place, words) from None
+            message = f"unknown field; choose from {', '.join(_known(fault['loc'][:-1]))}"
+        raise InputError(file, "", place, message) from None
 
 
 def _plain(value: Any, key: str = "") -> Any:

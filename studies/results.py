@@ -103,7 +103,7 @@ def answers_of(results: Iterable[Result]) -> list[Answer]:
         known = [*optimal, *(result for result in scored if result.first.admissible)]
         for other in scored:
             # Rows of different versions may have different tiers.
-            alike = (result for result in known if result.names == other.names)
-            best = min(alike, key=lambda result: (result.vector, not result.proven), default=other)
+            comparable = (result for result in known if result.names == other.names)
+            best = min(comparable, key=lambda result: (result.vector, not result.proven), default=other)
             found.append(Answer(variant, best.first.family, instance, best, other))
     return found

@@ -11,7 +11,7 @@ from ..instances.generators.registry import family_of, parameters_of
 from ..instances.parsing.files import read_files
 from ..models.errors import InputError, KubestowError
 from ..models.inputs.study_file import MOST_RUNS
-from .origins import Files, Generated, Instance, beside, digest_of
+from .origins import Files, Generated, Instance, digest_of, resolve_path
 from .trace_sources import instances_of_openb, instances_of_trace
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def _of(source: Source, file: str, place: str) -> Iterator[Instance]:
 
 def _at(source: Source, file: str) -> Iterator[Instance]:
     written = source.path or ""
-    place = beside(file, written)
+    place = resolve_path(file, written)
     if Path(place).exists() or Path(place).is_symlink():
         yield _read(written, source.family or written, place)
     elif has_magic(written):
@@ -89,7 +89,7 @@ def _generated(source: Source) -> Iterator[Instance]:
     family = family_of(source.generate or "")
     given = {name: family.knob(name).check(value) for name, value in source.arguments.items()}
     parameters_of(family, given)
-    words = "".join(f" {name}={value}" for name, value in given.items())
+    message = "".join(f" {name}={value}" for name, value in given.items())
     for seed in source.seeds:
         origin = Generated(family.name, (*given.items(), ("seed", seed)))
-        yield Instance(f"{family.name}{words} seed={seed}", source.family or family.name, origin)
+        yield Instance(f"{family.name}{message} seed={seed}", source.family or family.name, origin)

@@ -15,7 +15,7 @@ from ..instances.traces.openb_options import OpenbOptions
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import SECOND
 from ..models.kubernetes.base import parse_duration
-from .origins import Instance, OfTrace, Openb, beside, digest_of, there, trace_digest
+from .origins import Instance, OfTrace, Openb, digest_of, existing_path, resolve_path, trace_digest
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -39,8 +39,8 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     KubestowError
         If a CSV file is missing or an option is invalid.
     """
-    nodes = there(file, f"{place}.openb.nodes", files.nodes)
-    pods = there(file, f"{place}.openb.pods", files.pods)
+    nodes = existing_path(file, f"{place}.openb.nodes", files.nodes)
+    pods = existing_path(file, f"{place}.openb.pods", files.pods)
     given = {name: _word(value) for name, value in source.arguments.items()}
     shuffles: list[dict[str, str]] = [{}]
     if "seeds" in source.model_fields_set:
@@ -51,8 +51,8 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     for shuffle in shuffles:
         chosen = {**given, **shuffle}
         origin = Openb(nodes, pods, OpenbOptions.of(chosen.items()))
-        words = "".join(f" {name}={value}" for name, value in chosen.items())
-        yield Instance(f"{files.pods} on {files.nodes}{words}", source.family or files.pods, origin, digest)
+        texts = "".join(f" {name}={value}" for name, value in chosen.items())
+        yield Instance(f"{files.pods} on {files.nodes}{texts}", source.family or files.pods, origin, digest)
 
 
 def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Iterator[Instance]:
@@ -68,15 +68,15 @@ def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Ite
     KubestowError
         If the trace or its cluster cannot be read, or a time is beyond the trace.
     """
-    path = there(file, f"{place}.trace", trace)
-    cluster, words = _cluster(source, file, place)
+    path = existing_path(file, f"{place}.trace", trace)
+    cluster, texts = _cluster(source, file, place)
     scanned = scan(Path(path))
     contents = list(read_files(cluster.paths))
     cluster.snapshot(name=file, contents=contents)  # validates the objects
     digest = trace_digest(scanned.digest, contents)
     for at in _times(source, scanned.end):
         when = "" if at is None else f" at {_seconds(at)}"
-        yield Instance(f"{trace}{words}{when}", source.family or trace, OfTrace(path, at, cluster), digest)
+        yield Instance(f"{trace}{texts}{when}", source.family or trace, OfTrace(path, at, cluster), digest)
 
 
 def _word(value: bool | int | float | str) -> str:
@@ -87,9 +87,9 @@ def _word(value: bool | int | float | str) -> str:
 def _cluster(source: Source, file: str, place: str) -> tuple[ClusterSource, str]:
     """Return a trace's cluster, and its label in instance names."""
     if isinstance(source.cluster, str):
-        path = beside(file, source.cluster)
-        there = path if Path(path).exists() else catalogue.locate(source.cluster)
-        return ClusterSource((there,)), f" on {source.cluster}"
+        path = resolve_path(file, source.cluster)
+        existing_path = path if Path(path).exists() else catalogue.locate(source.cluster)
+        return ClusterSource((existing_path,)), f" on {source.cluster}"
     section = Section(file, f"{place}.cluster", source.cluster)
     folder = Path(file).parent if file != "-" else Path()
     found = read_cluster(section, folder, lambda name: _located(folder, name))

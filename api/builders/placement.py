@@ -134,19 +134,19 @@ class PlacedDraft:
     def wish_nodes(self, weight: int, name: str, operator: str, *values: str) -> Self:
         """Add a preferred node affinity term."""
         term = {"matchExpressions": [{"key": key(name), "operator": operator, "values": list(values)}]}
-        return self._wish("nodeAffinity", {"weight": weight, "preference": term})
+        return self._prefer("nodeAffinity", {"weight": weight, "preference": term})
 
     def wish_beside(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
         """Add a preferred pod affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
-        return self._wish("podAffinity", {"weight": weight, "podAffinityTerm": term})
+        return self._prefer("podAffinity", {"weight": weight, "podAffinityTerm": term})
 
     def wish_apart(self, weight: int, name: str, labels: Mapping[str, Any]) -> Self:
         """Add a preferred pod anti-affinity term."""
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
-        return self._wish("podAntiAffinity", {"weight": weight, "podAffinityTerm": term})
+        return self._prefer("podAntiAffinity", {"weight": weight, "podAffinityTerm": term})
 
-    def _wish(self, kind: str, entry: Document) -> Self:
+    def _prefer(self, kind: str, entry: Document) -> Self:
         return self.changed(lambda d: at(d, "spec", "affinity", kind).setdefault(PREFERRED, []).append(entry))
 
 

@@ -54,8 +54,8 @@ def budget(
         A number or a percentage. The default is `min_available=1`.
     """
     if not isinstance(labels, Mapping) and labels != ():
-        words = f"labels: must be a map, such as {{'app': 'web'}}, not {labels!r}"
-        raise KubestowError(f"PodDisruptionBudget {namespace}/{name}: {words}")
+        message = f"labels: must be a map, such as {{'app': 'web'}}, not {labels!r}"
+        raise KubestowError(f"PodDisruptionBudget {namespace}/{name}: {message}")
     limits: Document = {"minAvailable": min_available, "maxUnavailable": max_unavailable}
     if min_available is None and max_unavailable is None:
         limits["minAvailable"] = 1

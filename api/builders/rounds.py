@@ -98,8 +98,8 @@ def snapshot_of(
     kinds: dict[type, list[Any]] = {kind: [] for kind in FIELDS}
     for item in _flat(objects):
         if type(item) not in kinds:
-            words = "a builder, a built object, or an iterable of them"
-            raise KubestowError(f"{item!r} is not a Kubernetes object; expected {words}")
+            expected = "a builder, a built object, or an iterable of them"
+            raise KubestowError(f"{item!r} is not a Kubernetes object; expected {expected}")
         kinds[type(item)].append(item)
     if configuration is not None and not isinstance(configuration, KubeSchedulerConfiguration):
         if not isinstance(configuration, Mapping):

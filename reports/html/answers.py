@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
-from ..comparison import why_it_matters
+from ..comparison import comparison_conclusion
 from ..plan import INADMISSIBLE, summary, verdict
-from ..upgrade import what_changes
+from ..upgrade import upgrade_conclusion
 from ..words import reason
 
 if TYPE_CHECKING:
@@ -36,8 +36,8 @@ def headlines(rounds: Rounds) -> list[dict[str, Any]]:
 def conclusion(rounds: Rounds) -> str:
     """Return the conclusion of a comparison; empty for a single plan."""
     if rounds.upgrade is not None:
-        return what_changes(rounds.upgrade)
-    return "" if rounds.comparison is None else why_it_matters(rounds.comparison)
+        return upgrade_conclusion(rounds.upgrade)
+    return "" if rounds.comparison is None else comparison_conclusion(rounds.comparison)
 
 
 def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
@@ -107,19 +107,19 @@ def left_out(plans: Mapping[str, Plan], whys: Mapping[str, str] | None = None) -
     proven = whys or {}
     rows = []
     for name, plan in plans.items():
-        alike: dict[tuple[tuple[str, ...], str], list[tuple[str, str]]] = defaultdict(list)
+        by_reason: dict[tuple[tuple[str, ...], str], list[tuple[str, str]]] = defaultdict(list)
         for item in plan.unschedulable:
-            alike[item.blocked_by, reason(item.message)].append((item.pod, item.message))
+            by_reason[item.blocked_by, reason(item.message)].append((item.pod, item.message))
         rows += [
             {
                 "plan": name,
                 "blockedBy": list(blocked_by),
-                "reason": words,
+                "reason": text,
                 "message": found[0][1],
                 "pods": [pod for pod, _ in found],
                 "why": {pod: proven[pod] for pod, _ in found if pod in proven},
             }
-            for (blocked_by, words), found in sorted(alike.items(), key=lambda item: -len(item[1]))
+            for (blocked_by, text), found in sorted(by_reason.items(), key=lambda item: -len(item[1]))
         ]
     return rows
 

@@ -101,11 +101,11 @@ def _pods(cluster: Cluster, states: Mapping[str, State]) -> dict[str, Any]:
     for info in cluster.pods:
         group = group_of(cluster, info.index)
         asked = (running_pod_requests if info.initial_node >= 0 else pod_requests)(info.pod)
-        words = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in asked.items())
+        text = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in asked.items())
         columns["pod"].append(info.key)
         columns["priority"].append(info.priority)
         columns["group"].append(NOWHERE if group is None else groups.number(group.key))
-        columns["requests"].append(requests.number(words))
+        columns["requests"].append(requests.number(text))
     where = {name: state.node_of.tolist() for name, state in states.items()}
     return {"pods": {**columns, "where": where}, "groups": groups.values, "requests": requests.values}
 

@@ -26,7 +26,7 @@ from .answers import conclusion, evictions, headlines, left_out, other_decisions
 from .changes import content
 from .cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
 from .pools import pool_summary
-from .rules import budget_rows, seats, spread_rows
+from .rules import budget_rows, groups_and_devices, spread_rows
 from .timeline import event_rows
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ def round_page(
     else:
         cluster = next(iter(solved.values())).cluster
         states = states_of(solved)
-        seen = seats(solved, key)
+        seen = groups_and_devices(solved, key)
         data |= cluster_data(cluster, states, seen["key"])
         data |= {"podGroups": seen["groups"], "devices": seen["devices"]}
         facts |= {

@@ -68,8 +68,8 @@ def _spread_row(
 def _domains(counts: Mapping[str, int]) -> list[str]:
     if len(counts) <= _MOST_DOMAINS:
         return [f"{domain}: {counts[domain]}" for domain in sorted(counts, key=natural)]
-    alike = Counter(counts.values())
-    return [f"{alike[number]} domains with {number}" for number in sorted(alike, reverse=True)]
+    by_count = Counter(counts.values())
+    return [f"{by_count[number]} domains with {number}" for number in sorted(by_count, reverse=True)]
 
 
 def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, Any]]:
@@ -85,7 +85,7 @@ def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, A
     return sorted(rows, key=lambda row: -max(used["evicted"] for used in row["used"].values()))
 
 
-def seats(rounds: Mapping[str, SolvedRound], key: str | None) -> dict[str, Any]:
+def groups_and_devices(rounds: Mapping[str, SolvedRound], key: str | None) -> dict[str, Any]:
     """Return pod groups and devices after each plan, as `solve --show topology` has them."""
     seen = {name: topology(solved, key) for name, solved in rounds.items()}
     return {"groups": _groups(seen), "devices": _devices(seen), "key": next(iter(seen.values())).key}
@@ -115,7 +115,7 @@ def _groups(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
 def _devices(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
     rows: dict[tuple[str, str], dict[str, Any]] = {}
     for name, picture in seen.items():
-        for place, device in _seated(picture):
+        for place, device in _located_devices(picture):
             row = rows.setdefault(
                 (place, device.device), {"device": device.device, "place": place, "after": {}}
             )
@@ -127,7 +127,7 @@ def _devices(seen: Mapping[str, Topology]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def _seated(picture: Topology) -> Iterator[tuple[str, SeatedDevice]]:
+def _located_devices(picture: Topology) -> Iterator[tuple[str, SeatedDevice]]:
     for domain in picture.domains:
         for node in domain.nodes:
             yield from ((node.node, device) for device in node.devices)

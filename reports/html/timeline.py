@@ -149,10 +149,10 @@ def _changes(entry: Mapping[str, Any], unbound: set[str]) -> tuple[tuple[str, in
 
 def _compare(name: str, run: str, timeline: Timeline, simulated: Simulated) -> None:
     stated = simulated.runs[run].pods
-    for what, counted, said in (
+    for what, counted, expected in (
         ("created", timeline.events.get("PodCreated", 0), stated.created),
         ("pending at the end", timeline.series[WAITING][-1], stated.waiting),
     ):
-        if counted != said:
-            why = f"is the log of a different run: {counted} pods {what}, but {said} in the document ({run})"
-            raise InputError(name, "", "", why)
+        if counted != expected:
+            counts = f"{counted} pods {what}, but {expected} in the document ({run})"
+            raise InputError(name, "", "", f"is the log of a different run: {counts}")

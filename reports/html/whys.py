@@ -45,8 +45,8 @@ def read_whys(documents: Iterable[tuple[str, Any]], rounds: Rounds) -> dict[str,
                 name, "", "", f"not valid output of `explain --why -o json`: {error!r}"
             ) from None
         if document.get("instance") != rounds.instance:
-            words = f"is {document.get('instance')!r}, but the plan is for {rounds.instance!r}"
-            raise InputError(name, "", "instance", words)
+            message = f"is {document.get('instance')!r}, but the plan is for {rounds.instance!r}"
+            raise InputError(name, "", "instance", message)
         if any(plan.limits != limits for plan in rounds.plans.values()):
             raise InputError(name, "", "limits", "do not match the plan's eviction limits")
         found |= dict.fromkeys(document["pods"], line)

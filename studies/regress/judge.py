@@ -158,7 +158,7 @@ def _beyond(
     limits: Sequence[Limit], scheduler: str, known: Sequence[KnownTier], now: Sequence[Tier], version: str
 ) -> Iterator[str]:
     """Describe each recorded or new value that beats a bound."""
-    told = set()
+    reported = set()
     vectors = (
         ({tier.name: tier.value for tier in now}, f"is %d by {version}"),
         ({tier.name: tier.value for tier in known}, "was %d"),
@@ -167,11 +167,11 @@ def _beyond(
         for limit in limits:
             *above, name = limit.values
             value = values.get(name)
-            alike = all(values.get(tier) == limit.values[tier] for tier in above)
-            if value is not None and alike and is_beyond(limit.sense, value, limit.bound):
-                if (name, value, limit.bound) in told:
+            same_prefix = all(values.get(tier) == limit.values[tier] for tier in above)
+            if value is not None and same_prefix and is_beyond(limit.sense, value, limit.bound):
+                if (name, value, limit.bound) in reported:
                     continue
-                told.add((name, value, limit.bound))
+                reported.add((name, value, limit.bound))
                 yield f"{scheduler}'s {name} {words % value}, beyond {limit.words} of any plan"
 
 

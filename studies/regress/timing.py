@@ -115,16 +115,16 @@ def _timed(
 ) -> TimedInstance:
     seconds: dict[Installed, list[float]] = {ours: [], other: []}
     for turn in range(repeats):
-        for who in (ours, other) if turn % 2 == 0 else (other, ours):
+        for install in (ours, other) if turn % 2 == 0 else (other, ours):
             try:
-                seconds[who].append(_processor_seconds([*who.command, *arguments]))
+                seconds[install].append(_cpu_seconds([*install.command, *arguments]))
             except KubestowError as error:
                 return TimedInstance(
                     instance=name,
                     seconds=None,
                     other_seconds=None,
                     ratio=None,
-                    error=f"kubestow {who.version} failed: {error}",
+                    error=f"kubestow {install.version} failed: {error}",
                 )
     return _row(name, median(seconds[ours]), median(seconds[other]))
 
@@ -138,7 +138,7 @@ def _row(name: str | None, seconds: float, other_seconds: float) -> TimedInstanc
     )
 
 
-def _processor_seconds(command: Sequence[str]) -> float:
+def _cpu_seconds(command: Sequence[str]) -> float:
     """Run a command and discard its output.
 
     Raises
@@ -146,8 +146,8 @@ def _processor_seconds(command: Sequence[str]) -> float:
     KubestowError
         If it fails, with the last line that it wrote to stderr.
     """
-    with tempfile.TemporaryFile() as words:
-        process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=words)
+    with tempfile.TemporaryFile() as argv:
+        process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=argv)
         try:
             _, status, usage = os.wait4(process.pid, 0)
         except BaseException:
@@ -156,7 +156,7 @@ def _processor_seconds(command: Sequence[str]) -> float:
             raise
         process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode != 0:
-            words.seek(0)
-            lines = words.read().decode(errors="replace").strip().splitlines()
+            argv.seek(0)
+            lines = argv.read().decode(errors="replace").strip().splitlines()
             raise KubestowError(lines[-1] if lines else f"exit code {process.returncode}")
     return usage.ru_utime + usage.ru_stime

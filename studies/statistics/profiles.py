@@ -26,7 +26,7 @@ _RESOLUTION: Final = 0.001
 
 
 def profiles(results: Sequence[Result]) -> tuple[Profile, ...]:
-    """Return the profile of each variant; none where there are fewer than two to compare."""
+    """Return the profile of each variant; none if there are fewer than two."""
     costs: dict[str, dict[tuple[str, int | None], float]] = {}
     for result in results:
         row = result.first

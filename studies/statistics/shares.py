@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def shares(answers: Sequence[Answer]) -> tuple[GreedyShare, ...]:
-    """Return the share for each variant, as a whole and by family where it has several."""
+    """Return each variant's share overall, and by family if it has several."""
     found = []
     for variant, scheduler in dict.fromkeys((answer.variant, answer.scheduler) for answer in answers):
         of_variant = [

@@ -5,7 +5,7 @@ import io
 import pytest
 
 from kubestow.models.plan import Comparison
-from kubestow.reports.comparison import comparison_report, why_it_matters
+from kubestow.reports.comparison import comparison_conclusion, comparison_report
 from kubestow.reports.layout import show
 
 
@@ -112,17 +112,17 @@ def test_the_whole_report():
     ],
 )  # fmt: skip
 def test_the_sentence_names_what_greedy_costs(first, sentence):
-    assert why_it_matters(comparison([first], first["name"])) == sentence
+    assert comparison_conclusion(comparison([first], first["name"])) == sentence
 
 
 def test_equal_and_proven_means_that_greedy_is_optimal():
     result = comparison([tier("scheduled[priority=0]", 3, 3)])
-    assert why_it_matters(result) == "Greedy is optimal here: no plan is better in any tier."
+    assert comparison_conclusion(result) == "Greedy is optimal here: no plan is better in any tier."
 
 
 def test_equal_and_not_proven_claims_nothing():
     result = comparison([tier("scheduled[priority=0]", 3, 3, proven=False)], optimal={"status": "FEASIBLE"})
-    assert why_it_matters(result) == "Equal in every tier so far; unproven tiers may still improve."
+    assert comparison_conclusion(result) == "Equal in every tier so far; unproven tiers may still improve."
     assert "5 (open)" in report(result)
 
 

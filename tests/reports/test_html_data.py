@@ -26,7 +26,7 @@ from kubestow.reports.html.answers import tier_rows
 from kubestow.reports.html.cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
 from kubestow.reports.html.page import round_page, study_page
 from kubestow.reports.html.reading import Rounds, read_document
-from kubestow.reports.html.rules import budget_rows, seats, spread_rows
+from kubestow.reports.html.rules import budget_rows, groups_and_devices, spread_rows
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.plans.reopen import reopen
 from kubestow.solver.plans.replay import ReplayFailure
@@ -220,7 +220,7 @@ def test_groups_and_devices_are_seen_after_each_plan():
         group("g", "rack", gang=1),
         user("m", "c").req(cpu="1").member("g"),
     )
-    seen = seats(solved, "rack")
+    seen = groups_and_devices(solved, "rack")
     [row] = seen["groups"]
     assert (row["group"], row["waiting"], row["minCount"]) == ("default/g", 1, 1)
     assert row["after"]["greedy"] == {"placed": 1, "standing": 1, "domains": ["r"]}

@@ -5,19 +5,19 @@ from support.builders import budget, cluster, node, pod
 
 from kubestow.models.plan import Plan
 from kubestow.reports import narration
-from kubestow.reports.narration import Narrator, what_was_read, what_was_solved
+from kubestow.reports.narration import Narrator, describe_input, describe_solve
 from kubestow.solver.options import Progress
 
 
 def test_what_was_read():
     objects = [node("a"), node("b"), pod("p"), pod("q").on("a"), budget("k", app="a", allowed=0)]
-    assert what_was_read(cluster(*objects)) == (
+    assert describe_input(cluster(*objects)) == (
         "test: read 2 Node, 2 Pod, 1 PodDisruptionBudget; 1 pod without a node"
     )
 
 
 def test_an_input_without_objects():
-    assert what_was_read(cluster()) == "test: read nothing; 0 pods without a node"
+    assert describe_input(cluster()) == "test: read nothing; 0 pods without a node"
 
 
 @pytest.mark.parametrize("verified, words", [(True, "1 step replayed"), (False, "not replayed")])
@@ -33,7 +33,7 @@ def test_what_was_solved(verified, words):
             "stats": {"variables": 10, "constraints": 1, "verified": verified},
         }
     )
-    assert what_was_solved(plan) == (
+    assert describe_solve(plan) == (
         f"dump.yaml: optimal: model of 10 variables, 1 constraint; 1 of 2 tiers proven; {words}"
     )
 

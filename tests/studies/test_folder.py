@@ -114,11 +114,11 @@ def test_a_folder_can_be_read_while_its_parts_are_put_together(tmp_path, monkeyp
     with opened(tmp_path) as writer:
         writer.add(rows_of(RUNS[0]))
         writer.add(rows_of(RUNS[1]))
-        together = iter([writer.put_together])
+        together = iter([writer.compact])
 
         def decoded(content, form):
-            for put_together in together:
-                put_together()
+            for compact in together:
+                compact()
             return decode(content, form)
 
         monkeypatch.setattr("kubestow.studies.folder.decode", decoded)
