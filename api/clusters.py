@@ -191,6 +191,25 @@ def live(
     return _loaded(snapshot, version, scheduler_profiles)
 
 
+def openb(
+    files: Sequence[str],
+    options: str,
+    *,
+    kube_version: KubeVersion | None,
+    now: datetime | None,
+    feature_gates: str,
+    watch: ProgressListener,
+) -> Cluster:
+    """Load the openb trace from its node and pod files (docs/openb.md)."""
+    from ..instances.traces.openb import load_openb
+    from ..instances.traces.openb_options import OpenbOptions
+    from ..models.kubernetes.features import FeatureGates
+
+    gates, parsed = FeatureGates.parse(feature_gates), OpenbOptions.parse(options)
+    snapshot = load_openb(files[0], files[1], parsed, now=now, feature_gates=gates, watch=watch)
+    return Cluster(replace(snapshot, kube_version=kube_version or snapshot.kube_version))
+
+
 def with_release(snapshot: Snapshot, version: KubeVersion | None) -> Snapshot:
     """Apply the chosen release, or else note where the release comes from."""
     if version:
@@ -287,11 +306,6 @@ def cluster_from(instance: Instance) -> Cluster:
     if isinstance(instance, Snapshot):
         return Cluster(instance)
     return instance if isinstance(instance, Cluster) else load(instance)
-
-
-def snapshot_from(instance: Instance) -> Snapshot:
-    """Return the snapshot of an instance."""
-    return cluster_from(instance).snapshot
 
 
 def weighted(cluster: Cluster, weight_by: str | None) -> Cluster:

@@ -18,6 +18,19 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
+    """Return a saved result and the instance that it names. `hint` ends the error for other files."""
+    file, content = read_file(path, "one document")
+    try:
+        document = read_document(file, content)
+    except InputError as error:
+        raise InputError(file, "", "", f"{error.message}; {hint}") from None
+    if {"apiVersion", "kind"} <= document.keys():
+        raise InputError(file, "", "", f"is a Kubernetes object, not a kubestow result; {hint}")
+    check_version(file, document)
+    return document, instance_of(document)
+
+
 def check(
     result: Result | Mapping[str, Any] | str | Path, instance: Instance | None = None, *, name: str = "result"
 ) -> Checked:
@@ -34,8 +47,8 @@ def check(
     """
     document = result.to_dict() if isinstance(result, Result) else result
     if not isinstance(document, Mapping):
-        name, content = read_file(str(document), "one document")
-        document = read_document(name, content)
+        name = str(document)
+        document, _ = read_result(name, "pass the result first, then its input")
     check_version(name, document)
     instance = instance or instance_of(document)
     if instance is None:

@@ -49,21 +49,9 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     or --live, shows whether a plan is stale. Exits with 1 if a claim does not hold.
     """
     from ..api import verification
-    from ..models.errors import InputError
-    from ..models.plan_model import check_version
-    from ..planners.check.documents import instance_of
-    from ..reports.document import read_document
 
-    with click.open_file(file, "rb") as stream:
-        data = stream.read()
-    try:
-        document = read_document(file, data)
-    except InputError as error:
-        raise InputError(file, "", "", f"{error.message}; {_ORDER}") from None
-    if {"apiVersion", "kind"} <= document.keys():
-        raise InputError(file, "", "", f"is a Kubernetes object, not a kubestow result; {_ORDER}")
-    check_version(file, document)
-    name = instance if choices["live"] else instance or instance_of(document)
+    document, recorded = verification.read_result(file, _ORDER)
+    name = instance if choices["live"] else instance or recorded
     if name is None and not choices["live"]:
         raise click.UsageError(f"{file} does not name its INSTANCE: give one")
     [(cluster, _)] = clusters(() if name is None else (name,), choices)

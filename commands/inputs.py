@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import time
 from contextlib import contextmanager
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -24,7 +23,6 @@ if TYPE_CHECKING:
     from ..models.eviction_limits import EvictionLimits, PodSelector
     from ..models.kubernetes.features import FeatureGates
     from ..models.kubernetes.kube_version import KubeVersion
-    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
 
@@ -286,22 +284,9 @@ def instance_names(arguments: Sequence[str], choices: Mapping[str, Any]) -> list
     return [catalogue.names()[0]]
 
 
-class Loaded(NamedTuple):
-    """An instance, and the seconds that it took to read it."""
-
-    snapshot: Snapshot
-    seconds: float
-
-
-def snapshots(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[Loaded]:
-    """Load as `clusters` does, with all notes in each snapshot."""
-    for cluster, seconds in clusters(arguments, choices):
-        yield Loaded(replace(cluster.snapshot, notes=cluster.notes), seconds)
-
-
 def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
     """Load each instance in turn and write its notes to stderr."""
-    from ..api.clusters import live, load, weighted
+    from ..api.clusters import live, load, openb, weighted
 
     how = {name: choices[name] for name in ("kube_version", "now", "expand", "feature_gates")}
     how["scheduler_profiles"] = choices.get("scheduler_profiles")
@@ -319,7 +304,8 @@ def clusters(arguments: Sequence[str], choices: Mapping[str, Any]) -> Iterator[t
                     watch=progress.watch,
                 )
             elif choices["input_format"] == OPENB:
-                cluster = _openb(arguments, choices, progress.watch)
+                settings = {name: choices[name] for name in ("kube_version", "now", "feature_gates")}
+                cluster = openb(arguments, choices["format_options"], **settings, watch=progress.watch)
             else:
                 cluster = load(name, **how, watch=progress.watch)
         if len(names) > 1 and not cluster.snapshot.nodes:
@@ -333,20 +319,6 @@ def _annotations(choices: Mapping[str, Any]) -> list[str]:
     """Return the annotations that `--weight-by` and `--price` name."""
     weight = (choices.get("weight_by") or "").partition("annotation:")[2]
     return [key for key in (weight, choices.get("price")) if key]
-
-
-def _openb(files: Sequence[str], choices: Mapping[str, Any], watch: ProgressListener) -> Cluster:
-    from ..api.clusters import Cluster
-    from ..instances.traces.openb import load_openb
-    from ..instances.traces.openb_options import OpenbOptions
-    from ..models.kubernetes.features import FeatureGates
-
-    gates, wanted = (
-        FeatureGates.parse(choices["feature_gates"]),
-        OpenbOptions.parse(choices["format_options"]),
-    )
-    snapshot = load_openb(files[0], files[1], wanted, now=choices["now"], feature_gates=gates, watch=watch)
-    return Cluster(replace(snapshot, kube_version=choices["kube_version"] or snapshot.kube_version))
 
 
 def live_cluster(choices: Mapping[str, Any], gates: FeatureGates) -> Snapshot:

@@ -6,7 +6,7 @@ Curves are drawn without smoothing.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ..models.errors import KubestowError
 from .images import drawn, empty
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
     from ..models.results.study_report import StudyReport
-
-FIGURES: Final = ("survival", "profiles", "gaps")
 
 
 def figure_of(report: StudyReport, name: str) -> Figure:
