@@ -10,6 +10,7 @@ from pydantic import ValidationError
 
 from ..models.errors import InputError
 from ..models.plan import Comparison
+from .yaml_text import yaml_text
 
 
 def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
@@ -23,8 +24,7 @@ def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = Fals
 def as_yaml(document: Mapping[str, Any] | Sequence[Any]) -> str:
     """Return a document as one YAML document of a stream."""
     plain = orjson.loads(as_json(document, compact=True))
-    text: str = yaml.safe_dump(plain, sort_keys=False, allow_unicode=True, width=110)
-    return "---\n" + text
+    return "---\n" + yaml_text(plain, allow_unicode=True, width=110)
 
 
 def read_document(file: str, data: bytes) -> dict[str, Any]:
@@ -40,8 +40,8 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
     except orjson.JSONDecodeError as error:
         raise InputError(file, "", "", f"is not JSON: {error}") from None
     except (yaml.YAMLError, UnicodeDecodeError) as error:
-        told = str(error).splitlines()
-        raise InputError(file, "", "", f"is neither JSON nor YAML: {told[0] if told else error!r}") from None
+        reason = getattr(error, "problem", None) or str(error).partition("\n")[0]
+        raise InputError(file, "", "", f"is neither JSON nor YAML: {reason}") from None
     if not isinstance(document, dict):
         raise InputError(
             file, "", "", "must be a single object, as written by `kubestow solve -o json` or `-o yaml`"
@@ -52,19 +52,19 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
 def _parsed(data: bytes) -> Any:
     if data.lstrip()[:1] in (b"{", b"["):
         return orjson.loads(data)
-    return yaml.load(data, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    return yaml.load(data, Loader=yaml.CSafeLoader)
 
 
 def read_comparison(file: str) -> Comparison:
-    """Read a document that `kubestow compare -o json` wrote earlier.
+    """Read the JSON or YAML output of `kubestow compare`.
 
     Raises
     ------
     InputError
-        If the file is not JSON or not such a document.
+        If the file is not such a document.
     """
     try:
-        return Comparison.model_validate_json(Path(file).read_bytes())
+        return Comparison.model_validate(read_document(file, Path(file).read_bytes()))
     except ValidationError as error:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))

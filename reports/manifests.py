@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import orjson
-import yaml
 
 from ..models.errors import KubestowError
 from ..models.progress import ProgressListener, unwatched
 from .output_file import output_file
 from .snapshot_file import packed, snapshot_file
+from .yaml_text import yaml_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -82,12 +82,7 @@ def _with_progress(
         yield item
 
 
-# libyaml is much faster, if the wheel includes it.
-_DUMPER: Final = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
-
-
 def _document(item: Mapping[str, Any]) -> bytes:
     # The JSON round trip prevents YAML aliases for shared values.
     plain = orjson.loads(orjson.dumps(item))
-    text: str = yaml.dump(plain, Dumper=_DUMPER, sort_keys=False, allow_unicode=True, explicit_start=True)
-    return text.encode()
+    return yaml_text(plain, allow_unicode=True, explicit_start=True).encode()

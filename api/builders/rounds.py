@@ -8,7 +8,6 @@ from datetime import datetime
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final
 
-import yaml
 from pydantic import BaseModel
 
 from ...models.errors import KubestowError
@@ -39,6 +38,7 @@ from ...models.kubernetes.storage import (
 )
 from ...models.snapshot import Snapshot
 from ...models.validation import read
+from ...reports.yaml_text import yaml_text
 from .nodes import NodeBuilder
 from .pods import PodBuilder
 from .policies import BudgetBuilder
@@ -132,10 +132,7 @@ def manifest(snapshot: Snapshot) -> str:
         documents.append(
             {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"} | written
         )
-    text: str = yaml.dump_all(
-        documents, Dumper=yaml.CSafeDumper, default_flow_style=None, width=150, sort_keys=False
-    )
-    return text
+    return yaml_text(*documents, default_flow_style=None, width=150)
 
 
 def _flat(objects: Iterable[Any]) -> Iterator[Any]:
