@@ -36,6 +36,9 @@ def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes:
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
         return Steps([item.document() for item in operations], report, partial(move_script, moves))
+    if document.keys() & {"purchase", "scenarios", "podsPerCopy", "answers"}:
+        supported = "solve, compare, drain, rebalance or provision --consolidate"
+        raise KubestowError(f"{file}: cannot be applied; pass the output of {supported}")
     if steering or nodes:
         raise KubestowError("--steering and --node require a drain, rebalance or consolidation answer")
     plan = plan_in(file, document, scheduler)

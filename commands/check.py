@@ -53,7 +53,7 @@ def check(file: str, instance: str | None, printing: Printing, **choices: Any) -
     document, recorded = verification.read_result(file, _ORDER)
     name = instance if choices["live"] else instance or recorded
     if name is None and not choices["live"]:
-        raise click.UsageError(f"{file} does not name its INSTANCE: give one")
+        raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
     [(cluster, _)] = clusters(() if name is None else (name,), choices)
     result = verification.check(document, cluster, name=file)
     printing.show(result, cluster)

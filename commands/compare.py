@@ -41,7 +41,7 @@ Examples:
   kubestow compare cluster.yaml --max-evictions 2 --never-evict app=db
   kubestow compare cluster.yaml -o json
   kubestow compare cluster.yaml --fail-on-regression before.json
-  kubestow compare cluster.yaml --kube-version 1.34 --against 1.36
+  kubestow compare cluster.yaml --kube-version 1.34 --against-version 1.36
   kubestow compare cluster.yaml --reschedule
   kubestow compare --live -o json
   {DUMP} | kubestow compare -

@@ -109,7 +109,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
         solved = first_run(suite, instances, choices, scheduler_of(choices), progress)
     _print(solved.regression, printing)
     if unsolved := solved.unsolved:
-        leave(INCOMPLETE, f"{unsolved} could not be solved; no suite was made")
+        leave(INCOMPLETE, f"{unsolved} could not be solved; no suite was created")
     solved.record()
 
 
@@ -183,4 +183,4 @@ def _print(result: Regression, printing: Printing) -> None:
     names = [item.instance for item in result.instances if not item.holds]
     printing.emit(result.model_dump(by_alias=True), partial(regress_report, result, wide=wide), lambda: names)
     if result.interrupted:
-        leave(INTERRUPTED, "interrupted; these are the rounds that were solved, and nothing was written")
+        leave(INTERRUPTED, "interrupted; showing the solved rounds; nothing was written")

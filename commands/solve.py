@@ -40,7 +40,7 @@ Examples:
   kubestow solve fallback-stockout --feature-gates PodTopologySpreadFallbackMode=false
   kubestow solve --live --context prod
   {DUMP} | kubestow solve -
-  kubestow solve --format openb nodes.csv pods.csv --format-options gpus=summed
+  kubestow solve --input-format openb nodes.csv pods.csv --format-options gpus=summed
 """,
 )
 @several_instances

@@ -13,13 +13,15 @@ from .layout import section
 from .section import Kind
 from .words import count
 
+_DRY_RUN = "Nothing is sent; -o script prints a script for kubectl, which is a dry run unless APPLY=1"
+
 
 def operations_report(instance: str, operations: Sequence[Operation]) -> RenderableType:
     """Return the report of the operations that apply a move answer."""
     rows = [(str(number), operation.about) for number, operation in enumerate(operations, start=1)]
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
-        Text("Nothing is sent; -o script prints a script for kubectl, which is a dry run unless APPLY=1"),
+        Text(_DRY_RUN),
         *section("Operations, in order", ("", "operation"), rows, (0,), "operations"),
     )
 
@@ -27,7 +29,7 @@ def operations_report(instance: str, operations: Sequence[Operation]) -> Rendera
 def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
     """Return the report of the requests that apply a plan, in order."""
     made = Counter(request.verb for request in requests)
-    looks = made.pop("get", 0)
+    reads = made.pop("get", 0)
     verbs = "".join(f", {number} {verb}" for verb, number in sorted(made.items()))
     rows = [
         (
@@ -38,9 +40,9 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
         for request in requests
     ]
     kinds = [Kind([request.place.name], (request.action, "")) for request in requests]
-    headline = f": {count(sum(made.values()), 'request')}{verbs}; {count(looks, 'look')}"
+    headline = f": {count(sum(made.values()), 'request')}{verbs}; {count(reads, 'read')}"
     return Group(
         Text.assemble((plan.instance, "bold"), headline),
-        Text("Nothing is sent; -o script prints a script for kubectl that asks first"),
-        *section("Requests, in order", ("step", "action", "what"), rows, (0,), "requests", kinds=kinds),
+        Text(_DRY_RUN),
+        *section("Requests, in order", ("step", "action", "request"), rows, (0,), "requests", kinds=kinds),
     )

@@ -25,8 +25,8 @@ def drain_report(answer: Drain) -> RenderableType:
     how = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
         Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {how}"),
-        Text(f"  ours:    {_verdict(answer)}", style="bold"),
-        Text(f"  by name: {_by_name(answer.in_name_order, len(answer.nodes))}"),
+        Text(f"  kubestow:   {_verdict(answer)}", style="bold"),
+        Text(f"  name order: {_by_name(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
         *_obstacles(answer),
         *_stages(answer),
@@ -53,7 +53,7 @@ def _verdict(answer: Drain) -> str:
     batches = sum(len(stage.batches) for stage in answer.stages)
     in_batches = f"in {batches} batches" if batches != 1 else "in 1 batch"
     waits = f", {answer.waits} of them waiting until a node is back" if answer.waits else ""
-    return f"possible: {count(answer.moves, 'move')} {in_batches}{waits}; every budget holds at every step"
+    return f"possible: {count(answer.moves, 'move')} {in_batches}{waits}; every PDB holds at every step"
 
 
 def _by_name(by_name: InNameOrder, nodes: int) -> str:
@@ -83,7 +83,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
     rows = [row[:shown] for row in rows]
     parts = section("Why no order exists", columns[:shown], rows, (), "obstacles")
     if answer.once_open is not None:
-        parts.append(Text(f"  Once each of these budgets allows one disruption: {answer.once_open}."))
+        parts.append(Text(f"  Once each of these PDBs allows one disruption: {answer.once_open}."))
     return parts
 
 
@@ -94,10 +94,10 @@ def why(obstacle: Obstacle) -> str:
         case "unmovable":
             return "may not move (below)"
         case "budget":
-            return f"budget {obstacle.budget} never allows a disruption"
+            return f"PDB {obstacle.budget} never allows a disruption"
         case "order":
             return "all orders were tried"
-    must = f"{obstacle.needed} must move" + (f" (budget {obstacle.budget})" if obstacle.budget else "")
+    must = f"{obstacle.needed} must move" + (f" (PDB {obstacle.budget})" if obstacle.budget else "")
     if short is None:
         return f"{must}; at most {obstacle.fit} can, proven"
     if not short.nodes:
@@ -146,7 +146,7 @@ def _rows_of_moves(answer: Drain) -> Iterator[tuple[str, ...]]:
 
 def _stuck(by_name: InNameOrder) -> list[RenderableType]:
     rows = [(each.pod, each.node, f"evicted; then {each.message}") for each in by_name.stranded]
-    rows += [(each.pod, each.node, f"budget {each.budget} refuses its eviction") for each in by_name.refused]
+    rows += [(each.pod, each.node, f"PDB {each.budget} refuses its eviction") for each in by_name.refused]
     columns = ("pod", "node", "blocked by")
     return section("Failures of a drain in name order", columns, rows, (), "pods")
 

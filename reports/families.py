@@ -33,7 +33,7 @@ def parameters_report(family: Family) -> RenderableType:
         )
         for parameter in family.knobs
     ]
-    columns = ("knob", "default", "values", "unit", "description")
+    columns = ("name", "default", "values", "unit", "description")
     return Group(
         Text.assemble((family.name, "bold"), ": ", family.title),
         *section("Parameters (--set NAME=VALUE)", columns, rows, most=len(rows)),

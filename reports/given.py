@@ -44,6 +44,8 @@ def _hindsight(found: Hindsight) -> list[str]:
     moved, admitted = count(len(found.rescheduled), "running pod"), count(len(found.admitted), "pending pod")
     lines = [f"With {moved} rescheduled, {admitted} could run{names}."]
     if displaced := found.displaced:
-        lines.append(f"In exchange, {count(len(displaced), 'running pod')} would wait: {listed(displaced)}.")
+        lines.append(
+            f"In exchange, {count(len(displaced), 'running pod')} would be pending: {listed(displaced)}."
+        )
     used = count(found.nodes_used, "node")
     return [*lines, f"Today's running pods use {used}; {found.nodes_sufficient} would suffice."]

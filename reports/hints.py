@@ -16,7 +16,7 @@ from .words import count
 
 def hints_report(judged: Sequence[tuple[HintCase, Verdict]], view: View = EVERYTHING) -> RenderableType:
     """Return the report of `kubestow hints`: a row for each case."""
-    woken = sum(verdict.queue for _, verdict in judged)
+    requeued = sum(verdict.queue for _, verdict in judged)
     shown = [(case, verdict) for case, verdict in judged if view.shows(case.pod.key)]
     rows: list[tuple[RenderableType, ...]] = [
         (
@@ -25,19 +25,21 @@ def hints_report(judged: Sequence[tuple[HintCase, Verdict]], view: View = EVERYT
             *view.of_pod(case.pod.key),
             case.plugin,
             _change(case),
-            Text("wakes", style="green") if verdict.queue else Text("stays", style="dim"),
+            Text("requeued", style="green") if verdict.queue else Text("skipped", style="dim"),
             _why(verdict),
         )
         for case, verdict in shown
     ]
-    columns = ("case", "pod", *view.about_pod, "rejected by", "change", "the pod", "because")
+    columns = ("case", "pod", *view.about_pod, "rejected by", "change", "result", "because")
     blanks = ("",) * len(("pod", *view.about_pod))
     kinds = [
-        Kind([case.name], (*blanks, case.plugin, "", "wakes" if verdict.queue else "stays", _why(verdict)))
+        Kind(
+            [case.name], (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _why(verdict))
+        )
         for case, verdict in shown
     ]
     return Group(
-        Text(f"{count(len(judged), 'case')}: {woken} wake, {len(judged) - woken} stay"),
+        Text(f"{count(len(judged), 'case')}: {requeued} requeued, {len(judged) - requeued} skipped"),
         *view.remark,
         *section("Cases", columns, rows, rest="cases", kinds=kinds, noun="case"),
     )
@@ -47,7 +49,7 @@ def _change(case: HintCase) -> str:
     item = case.new if case.new is not None else case.old
     if item is None:
         return "an object of a kind that the scheduler does not watch"
-    verb = "comes" if case.old is None else "goes" if case.new is None else "changes"
+    verb = "added" if case.old is None else "deleted" if case.new is None else "updated"
     return f"{_named(item)} {verb}"
 
 

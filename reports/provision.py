@@ -38,7 +38,7 @@ def proof_of(tiers: tuple[PurchaseTier, ...]) -> str:
     for tier in tiers:
         if not tier.proven:
             if tier.bound is None:
-                return f"not proven (no bound of {tier.name} yet)"
+                return f"not proven (no bound on {tier.name} yet)"
             limit = "most" if tier.sense == "max" else "least"
             return f"not proven: {tier.name} at {limit} {value_of(tier, tier.bound)}"
     return "proven"

@@ -107,7 +107,7 @@ def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
     """Return the verdict if it concerns this tier."""
     about = round_.first_difference
     if round_.verdict == "incomplete":
-        return "not known" if tier.known is None else "no more" if tier.value is None else ""
+        return "not recorded" if tier.known is None else "vanished" if tier.value is None else ""
     return round_.verdict if about in (tier.name, None) and _differs(tier) else ""
 
 

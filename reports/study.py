@@ -92,7 +92,7 @@ def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
         return (item.instance, *[""] * (9 if wide else 7), f"failed: {item.error}")
     remarks = [
         "proven" if item.status == "OPTIMAL" else "",
-        "" if item.admissible else "greedy's outcome, no plan",
+        "" if item.admissible else "greedy's inadmissible outcome",
         "interrupted" if item.interrupted else "",
     ]
     return (

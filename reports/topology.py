@@ -273,7 +273,7 @@ def _groups(topology: Topology, signs: _Signs) -> list[RenderableType]:
         )
         for group in topology.groups
     ]
-    headings = ("", "group", "placed", "standing", "minCount", *(["domains"] if divided else []))
+    headings = ("", "group", "placed", "on nodes", "minCount", *(["domains"] if divided else []))
     return section("Pod groups", headings, rows, (2, 3, 4), "groups")
 
 

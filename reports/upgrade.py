@@ -15,7 +15,7 @@ from .words import count
 
 _MEANING: Final[dict[PodChange, tuple[str, str]]] = {
     "starts": ("start", "runs only after the upgrade"),
-    "waits": ("wait", "runs only before the upgrade"),
+    "waits": ("stay pending", "runs only before the upgrade"),
     "moves": ("move", "goes to another node"),
     "evicted": ("be evicted", "is evicted only after the upgrade"),
     "spared": ("be spared", "is evicted only before the upgrade"),
@@ -66,7 +66,7 @@ def _tiers(upgrade: Upgrade) -> list[RenderableType]:
 
 
 def changed(upgrade: Upgrade) -> list[ChangedPod]:
-    """Return the pods that differ; those that start, wait or are evicted come before those that only move."""
+    """Return the pods that differ; those that only move come last."""
     return sorted(upgrade.pods, key=lambda pod: (pod.change == "moves", pod.pod))
 
 

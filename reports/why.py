@@ -299,7 +299,7 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
         (row["node"], row["resource"], row["wanted"], row["allocatable"], row["held"], row["free"])
         for row in rows
     ]
-    columns = ("node", "resource", "wanted", "allocatable", "held by pods that stay", "can be free")
+    columns = ("node", "resource", "requested", "allocatable", "held by pods that stay", "can be free")
     return section("Capacity", columns, cells, (2, 3, 4, 5), "nodes", 10)
 
 

@@ -169,4 +169,4 @@ def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
             batch, bound = batch + bound, False
         if move := moves.get(step.mark or ""):
             rows.append([str(batch), move.pod, move.source, move.target])
-    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows)
+    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, (0,))

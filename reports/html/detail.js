@@ -1,5 +1,5 @@
 "use strict";
-// What is opened beside the page, a node or a pod; the address says which.
+// The detail panel of the node or pod named in the URL.
 const detail = byId("detail");
 let opener = null;
 
@@ -81,14 +81,14 @@ function aboutNode(n) {
 function devicesOf(name) {
   const own = (data.devices ?? []).filter((row) => row.place === name);
   if (!own.length) return [];
-  const told = own.map((row) => [
+  const items = own.map((row) => [
     `${row.device}: `,
     plans
       .filter((plan) => row.after[plan])
       .map((plan) => `${plan} ${device(row.after[plan])}`)
       .join("; "),
   ]);
-  return [element("h3", {}, "Devices"), list(told)];
+  return [element("h3", {}, "Devices"), list(items)];
 }
 
 function aboutPod(i) {
@@ -151,7 +151,7 @@ function open() {
   const title = nodeName ? `Node ${nodeName}` : `Pod ${podName}`;
   if (!detail.hidden && byId("detail-title").textContent === title) return;
   if (detail.hidden) opener = document.activeElement;
-  const missing = element("p", { class: "empty" }, "There is no such thing in this report.");
+  const missing = element("p", { class: "empty" }, "Not found in this report.");
   const body = nodeName ? (n >= 0 ? aboutNode(n) : [missing]) : i >= 0 ? aboutPod(i) : [missing];
   byId("detail-title").textContent = title;
   byId("detail-body").replaceChildren(...body.filter((part) => part));

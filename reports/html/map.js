@@ -15,7 +15,7 @@ pods.pod.forEach((_, i) => {
   const home = pods.where[BEFORE][i];
   if (home >= 0) on[BEFORE][home].running.push(i);
   for (const plan of plans) {
-    const what = fate(i, plan);
+    const what = outcome(i, plan);
     const n = what === "evicted" ? home : pods.where[plan][i];
     if (n >= 0) on[plan][n][what].push(i);
   }
@@ -126,7 +126,7 @@ function summed(list, state) {
 function heading(words, list) {
   const parts = chosenStates().map((state) => {
     const part = summed(list, state);
-    const told = KINDS.map(([what, style, sign]) => {
+    const counts = KINDS.map(([what, style, sign]) => {
       const number = list.reduce((sum, n) => sum + on[state][n][what].length, 0);
       return number ? element("span", { class: style }, ` ${sign} ${number}`) : null;
     });
@@ -135,7 +135,7 @@ function heading(words, list) {
       { class: "part" },
       chosenStates().length > 1 ? element("span", { class: "whose" }, state) : null,
       part === null ? null : [bar(part, state), percent(part)],
-      told,
+      counts,
     );
   });
   return element(

@@ -114,8 +114,8 @@ def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
     (title, *lines), body = content(answer, snapshot)
     facts = {
         "title": title,
-        "conclusion": lines[0].removeprefix("ours:").strip() if lines else "",
-        "lines": [line.replace("by name:", "For comparison, a drain in name order:") for line in lines[1:]],
+        "conclusion": lines[0].removeprefix("kubestow:").strip() if lines else "",
+        "lines": [line.replace("name order:", "Baseline (drain in name order):") for line in lines[1:]],
         "notes": answer.notes or (),
         "body": groupby(body, lambda block: isinstance(block, str)),
     }

@@ -1,5 +1,5 @@
 "use strict";
-// What all pages share: the data, elements made of text, what the address says, and tables that grow.
+// Shared by all pages: the data, element helpers, URL state and paged tables.
 // Text of the document is only ever set as text, never as markup.
 const data = JSON.parse(document.getElementById("data").textContent);
 const byId = (id) => document.getElementById(id);
@@ -15,12 +15,12 @@ function element(tag, attributes = {}, ...children) {
   return made;
 }
 
-/** What the address says: what is open (node, pod) and what is filtered (q, ns, show). */
+/** URL state: the open item (node, pod) and the filter (q, ns, show). */
 const address = {
   get(name) {
     return new URLSearchParams(location.hash.slice(1)).get(name) ?? "";
   },
-  /** Change some of it. What is opened is a step back in the history; what is typed is not. */
+  /** Update the state. Opening an item adds a history entry; typing does not. */
   set(changes, step = false) {
     const now = new URLSearchParams(location.hash.includes("=") ? location.hash.slice(1) : "");
     for (const [name, value] of Object.entries(changes)) {
@@ -55,7 +55,7 @@ document.addEventListener("click", (event) => {
 document.addEventListener("click", (event) => {
   const section = event.target.closest(".sections a");
   if (!section) return;
-  event.preventDefault(); // the address keeps what is open and what is filtered
+  event.preventDefault(); // keep the open item and the filter in the URL
   const heading = byId(section.hash.slice(1)).querySelector("h2");
   heading.tabIndex = -1;
   heading.focus({ preventScroll: true });

@@ -1,5 +1,5 @@
 "use strict";
-// A round: what became of each pod, which pods the filter finds, and the tables.
+// The page of a round: pod outcomes, the filter and the tables.
 const BEFORE = "before";
 const { plans, nodes, pods } = data;
 const states = [BEFORE, ...plans];
@@ -19,8 +19,8 @@ for (const row of data.leftOut) {
   }
 }
 
-/** What a plan does with a pod: placed, running, evicted or waits. */
-function fate(i, plan) {
+/** A pod's outcome in a plan: placed, running, evicted or waits. */
+function outcome(i, plan) {
   const ran = pods.where[BEFORE][i] >= 0;
   if (pods.where[plan][i] >= 0) return ran ? "running" : "placed";
   return ran ? "evicted" : "waits";
@@ -29,15 +29,15 @@ function fate(i, plan) {
 /** Whether plans put a pod in different places. */
 const differs = (i) => plans.some((plan) => pods.where[plan][i] !== pods.where[plans[0]][i]);
 
-/** What happened, in words, and why as far as the document says. */
+/** Describe a pod's outcome across the plans. */
 function happened(i) {
   if (differs(i)) {
     const there = plans.filter((plan) => pods.where[plan][i] >= 0);
     if (there.length === plans.length) return "moved";
-    const gone = plans.filter((plan) => fate(i, plan) === "evicted");
+    const gone = plans.filter((plan) => outcome(i, plan) === "evicted");
     return gone.length ? `evicted only by ${gone.join(", ")}` : `runs only with ${there.join(", ")}`;
   }
-  return { placed: "placed", running: "stays", evicted: "evicted", waits: "waits" }[fate(i, plans[0])];
+  return { placed: "placed", running: "stays", evicted: "evicted", waits: "pending" }[outcome(i, plans[0])];
 }
 function why(i) {
   const words = [];
@@ -60,10 +60,10 @@ function why(i) {
 const node = (n) => (n < 0 ? "" : link("node", nodes[n].name));
 function place(i, plan) {
   const n = pods.where[plan][i];
-  if (n >= 0) return [node(n), fate(i, plan) === "placed" ? element("span", { class: "new" }, " ●") : null];
-  return fate(i, plan) === "evicted"
+  if (n >= 0) return [node(n), outcome(i, plan) === "placed" ? element("span", { class: "new" }, " ●") : null];
+  return outcome(i, plan) === "evicted"
     ? element("span", { class: "out" }, "× evicted")
-    : element("span", { class: "open" }, "waits");
+    : element("span", { class: "open" }, "pending");
 }
 
 // -- the filter --
@@ -91,7 +91,7 @@ const everything = pods.pod.map((_, i) =>
     .join("\n"),
 );
 
-/** Return which pods a term finds: those with exactly this value in its field if there are any, else parts of it. */
+/** Match a term against its field: exactly if possible, else as a substring. */
 function matcher({ field, words }) {
   if (!(field in texts)) {
     const whole = field ? `${field}:${words}` : words;
@@ -107,7 +107,7 @@ function select() {
   const asked = terms(byId("query").value).map(matcher);
   const namespace = byId("namespace").value;
   const [what, plan] = byId("show").value.split(" ");
-  const shows = (i) => !what || (what === "differ" ? differs(i) : fate(i, plan) === what);
+  const shows = (i) => !what || (what === "differ" ? differs(i) : outcome(i, plan) === what);
   const kept = order.filter(
     (i) => (!namespace || namespaceOf(i) === namespace) && shows(i) && asked.every((ask) => ask(i)),
   );
@@ -126,7 +126,7 @@ function select() {
 // -- the tables --
 
 const WEIGHT = { evicted: 1, waits: 2, placed: 3, running: 4 };
-const weight = pods.pod.map((_, i) => (differs(i) ? 0 : WEIGHT[fate(i, plans[0])]));
+const weight = pods.pod.map((_, i) => (differs(i) ? 0 : WEIGHT[outcome(i, plans[0])]));
 const order = pods.pod
   .map((_, i) => i)
   .sort((a, b) => weight[a] - weight[b] || (pods.priority[b] ?? 0) - (pods.priority[a] ?? 0) || a - b);
@@ -135,7 +135,7 @@ const some = (list, number = 3) => {
   const links = list.slice(0, number).flatMap((name, k) => [k ? ", " : null, link("pod", name)]);
   return list.length > number ? [...links, ` and ${list.length - number} more`] : links;
 };
-/** What is proven about pods that wait for one reason, each sentence once. */
+/** The distinct explain --why headlines of a group of unscheduled pods. */
 const proven = (row) => [...new Set(Object.values(row.why))];
 const of = (name) => document.querySelector(`[data-table="${name}"]`);
 const show = {
@@ -150,10 +150,10 @@ const show = {
       ...(has(pods.requests) ? [{ title: "requests", cell: requestsOf }] : []),
       { title: BEFORE, cell: (i) => node(pods.where[BEFORE][i]) },
       ...plans.map((plan) => ({ title: plan, cell: (i) => place(i, plan) })),
-      { title: "what happens", cell: happened },
+      { title: "outcome", cell: happened },
       { title: "why", cell: why },
     ],
-    "The filter finds no pod.",
+    "No pod matches the filter.",
   ),
   leftOut: table(
     of("leftOut"),
@@ -167,7 +167,7 @@ const show = {
         ? [{ title: "why, with a proof", cell: (row) => proven(row).join(" ") }]
         : []),
     ],
-    "No such pod waits.",
+    "No matching pod is unscheduled.",
   ),
   evictions: table(
     of("evictions"),
@@ -176,19 +176,19 @@ const show = {
       { title: "from", cell: (row) => link("node", row.node) },
       ...plans.map((plan) => ({ title: plan, cell: (row) => departure(row.by[plan]) })),
     ],
-    "No such pod is evicted.",
+    "No matching pod is evicted.",
   ),
 };
 function departure(by) {
   if (!by) return element("span", { class: "muted" }, "stays");
   const whom = by.preemptor
-    ? ["makes room for ", link("pod", by.preemptor)]
-    : ["makes room for no pod (wasted)"];
+    ? ["evicted for ", link("pod", by.preemptor)]
+    : ["evicted for no pod (wasted)"];
   return by.violates.length
     ? [...whom, element("span", { class: "bad" }, ` violates ${by.violates.join(", ")}`)]
     : whom;
 }
-/** A table that is there only where it has rows. */
+/** A table that is hidden if it has no rows. */
 function extra(name, rows, columns) {
   if (!rows?.length) return;
   of(name).closest("section").hidden = false;
@@ -201,11 +201,11 @@ const after = (cell) =>
   }));
 extra("podGroups", data.podGroups, [
   { title: "group", cell: (row) => row.group },
-  { title: "waiting", number: true, cell: (row) => `${row.waiting}` },
+  { title: "pending", number: true, cell: (row) => `${row.waiting}` },
   { title: "minCount", number: true, cell: (row) => `${row.minCount ?? ""}` },
   ...after(
     (now) =>
-      `${now.placed} placed, ${now.standing} standing${now.domains.length ? ` in ${now.domains.join(", ")}` : ""}`,
+      `${now.placed} placed, ${now.standing} on nodes${now.domains.length ? ` in ${now.domains.join(", ")}` : ""}`,
   ),
 ]);
 extra("placements", data.placements, [
@@ -259,9 +259,9 @@ if (plans.length > 1) byId("show").append(option("differ", "where plans differ")
 for (const plan of plans) {
   const words = {
     placed: `placed by ${plan}`,
-    waits: `waiting after ${plan}`,
+    waits: `pending after ${plan}`,
     evicted: `evicted by ${plan}`,
-    running: `left alone by ${plan}`,
+    running: `unchanged by ${plan}`,
   };
   byId("show").append(...Object.entries(words).map(([what, text]) => option(`${what} ${plan}`, text)));
 }

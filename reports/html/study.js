@@ -1,10 +1,10 @@
 "use strict";
 // A study: a row for each instance, and its gap.
 const rows = data.instances;
-/** The tier to tell of: where the schedulers differ, else the first that is not proven. */
-const told = (row) =>
+/** The first tier that differs, or else the first unproven one. */
+const shownTier = (row) =>
   row.tiers.find((tier) => tier.name === row.firstDifference) ?? row.tiers.find((tier) => !tier.proven);
-const value = (read) => (row) => (told(row) ? `${read(told(row))}` : "");
+const value = (read) => (row) => (shownTier(row) ? `${read(shownTier(row))}` : "");
 const seconds = (number) => number.toFixed(1);
 function tiersOf(row) {
   if (row.error) return element("span", { class: "bad" }, row.error);
@@ -46,7 +46,7 @@ const showRows = table(
     },
     { title: "all tiers", cell: tiersOf },
   ],
-  "The filter finds no instance.",
+  "No instance matches the filter.",
 );
 const KINDS = {
   "": () => true,

@@ -32,7 +32,7 @@ def run(*arguments, code=0):
 @pytest.mark.parametrize("command, output", BLOCKS, ids=[command for command, _ in BLOCKS])
 def test_the_page_shows_what_is_printed(command, output):
     words = shlex.split(command)[2:]
-    assert run(*words, code=0 if "ours:    possible" in output else 1).stdout == output
+    assert run(*words, code=0 if "kubestow:   possible" in output else 1).stdout == output
 
 
 def test_the_page_shows_a_drain_and_two_proofs():

@@ -146,7 +146,7 @@ def test_names_of_hints_are_pods_that_wake_and_rows_are_filtered():
     assert run("hints", "-", "-o", "name", text=CASES).stdout == "pod/me\npod/you\n"
     assert run("hints", "-", "-o", "name", "-l", "app=web", text=CASES).stdout == "pod/me\n"
     table = run("hints", "-", "-n", "shop", text=CASES).stdout
-    assert table.startswith("2 cases: 2 wake, 0 stay\n")
+    assert table.startswith("2 cases: 2 requeued, 0 skipped\n")
     assert "shop/you" in table
     assert "default/me" not in table
 

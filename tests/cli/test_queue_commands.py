@@ -41,9 +41,9 @@ def test_hints_answers_a_line_for_each_line(tmp_path):
     ]
 
 
-def test_hints_tells_a_person_who_wakes_and_why():
+def test_hints_shows_which_pods_are_requeued_and_why():
     result = run("hints", "-", text=lines(CASE, STAYS))
-    assert "2 cases: 1 wake, 1 stay" in result.stdout
+    assert "2 cases: 1 requeued, 1 skipped" in result.stdout
     assert "NodeAdd: every event of this type requeues the pod" in result.stdout
     assert "NodeAdd: the plugin is not registered for this event" in result.stdout
 

@@ -225,7 +225,7 @@ def test_a_line_that_was_deleted_is_told_and_an_update_writes_it_again(suite):
     result = run("check", suite, "-q", code=1)
     assert result.stderr == f"kubestow: {suite} does not pass: 1 recorded with different tiers\n"
     rows = [row.split() for row in result.stdout.splitlines() if row.startswith("  ../")]
-    assert rows == [["../trap.yaml", "greedy", "not", "known", "fallback", "0"]]
+    assert rows == [["../trap.yaml", "greedy", "not", "recorded", "fallback", "0"]]
     run("run", suite, "--update", "-q")
     assert file.read_text() == before
 

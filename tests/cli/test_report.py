@@ -116,7 +116,7 @@ def test_a_trace_of_two_files_is_an_instance():
 def test_a_simulation_has_charts_with_its_log(folder):
     document, log = str(folder / "simulation.json"), str(folder / "log.jsonl")
     assert "stepChart" in invoke("report", document, "--log", log, "-o", "-").stdout
-    assert "sums only" in invoke("report", document, "-o", "-").stdout
+    assert "For charts, pass --log" in invoke("report", document, "-o", "-").stdout
 
 
 def test_the_racks_are_those_of_the_label_that_is_asked_for(folder):

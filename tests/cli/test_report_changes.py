@@ -24,7 +24,7 @@ def text(result):
 @pytest.mark.parametrize(
     "command, expected",
     [
-        (DRAIN, ["east-1 drained 1 0 1 0", "2 shop/db-0 east-1 west-2", "Assumptions"]),
+        (DRAIN, ["east-1 drained 1 0 1 0", "2 shop/db-0 east-1 west-2", "Assumptions replacements go"]),
         ("drain drain-budget -l pool=old", ["impossible, proven", "minAvailable 0"]),
         ("rebalance rebalance-gang --goal admit", ["1 shop/web-0 n-1", "2 shop/web-1 n-2"]),
         (f"{BUY} provision-third-zone", ["4 nodes for 0.76", "medium c 0 1 0 2"]),
@@ -38,6 +38,13 @@ def text(result):
 def test_the_page_shows_nodes_moves_and_cost(command, expected):
     page = text(report(command))
     assert [part for part in expected if part not in page] == []
+
+
+def test_apply_plan_names_the_answers_that_it_supports():
+    answer = CliRunner().invoke(main, [*BUY.split(), "provision-third-zone", "--workers", "1", "-o", "json"])
+    result = CliRunner().invoke(main, ["apply-plan", "-"], input=answer.stdout)
+    assert result.exit_code == 2
+    assert "cannot be applied; pass the output of solve" in result.stderr
 
 
 def test_totals_need_the_instance():

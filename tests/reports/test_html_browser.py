@@ -224,7 +224,7 @@ def test_a_deep_link_opens_a_pod_and_links_lead_on(browser, page_file):
 
 def test_what_is_not_there_is_told(browser, page_file):
     with opened(browser, page_file, "#node=gone") as page:
-        assert "no such thing" in page.locator("#detail-body").inner_text()
+        assert "Not found" in page.locator("#detail-body").inner_text()
 
 
 def focused(page):

@@ -252,7 +252,7 @@ def test_two_releases_have_their_tiers_beside_each_other():
     }
     page = Parts(round_page(read))
     assert page.document["plans"] == ["1.34", "1.36"]
-    assert "After the upgrade 1 pod would wait, 1 pod would move." in "".join(page.text)
+    assert "After the upgrade 1 pod would stay pending, 1 pod would move." in "".join(page.text)
     [axes] = tiers(read).axes
     assert [bar.get_width() for bar in axes.patches] == [1, 1, 1, 0]
 

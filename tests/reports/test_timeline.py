@@ -132,8 +132,8 @@ def test_charts_are_there_only_with_a_log():
         simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*STORY)))
     )
     assert "stepChart" in drawn
-    assert "The document has sums only." in without
-    assert "The document has sums only." not in drawn
+    assert "For charts, pass --log" in without
+    assert "For charts, pass --log" not in drawn
     assert "stepChart" not in without
     assert all(name in drawn for name in SERIES)
     rows = {

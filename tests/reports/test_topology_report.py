@@ -61,7 +61,7 @@ rack
   devices of several domains [A]
 
 Pod groups
-      group       placed   standing   minCount   domains
+      group       placed   on nodes   minCount   domains
   ──────────────────────────────────────────────────────
   A   default/g   2 of 2          3          3   r1
   B   default/h   0 of 1          0          9
