@@ -1,6 +1,6 @@
-# The documentation site: `make docs` builds it into build/site, and refuses whatever MkDocs warns of.
+# The documentation site: `make docs` builds it into build/site, and fails on any warning.
 site_name: kubestow
-site_description: Provably best scheduling rounds for Kubernetes, beside kube-scheduler's own
+site_description: Optimal Kubernetes pod placement, compared with kube-scheduler
 docs_dir: docs
 site_dir: build/site
 strict: true

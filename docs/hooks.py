@@ -1,9 +1,7 @@
-"""What the documentation site has beyond the pages of docs/.
+"""MkDocs hooks that add generated pages to the site.
 
-MkDocs calls these functions by their names (mkdocs.yml, `hooks`). `reference/commands.md` is the help of
-each command as the command line prints it, `reference/schemas/` the JSON Schema of each document that has
-one; a few pages come from the root. Formulas in fences named `math` become MathML: browsers draw it by
-themselves, so nothing is fetched when a page is read.
+They add the command reference, the JSON Schemas and the pages at the repository root. `math` fences become
+MathML, which browsers render without fetching a script.
 """
 
 from __future__ import annotations
@@ -32,7 +30,7 @@ AT_THE_ROOT = ("CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md")
 def on_config(config: MkDocsConfig) -> MkDocsConfig:
     """Draw fences named `math` as formulas.
 
-    Diagrams stay text: the theme would fetch what draws them.
+    Diagrams stay text: the theme would fetch a script to draw them.
     """
     fences = config.mdx_configs.setdefault("pymdownx.superfences", {}).setdefault("custom_fences", [])
     fences.append({"name": "math", "class": "math", "format": formula})
@@ -57,7 +55,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Page, **_: Any) -> str:
-    """Let links between docs/ and the root meet, where the site has both in one folder."""
+    """Rewrite links between docs/ and the root, which share a folder in the site."""
     if page.file.src_uri in AT_THE_ROOT:
         return markdown.replace("](docs/", "](").replace(
             "](LICENSE)", "](https://www.apache.org/licenses/LICENSE-2.0)"
@@ -87,8 +85,8 @@ def schemas_page() -> str:
     lines = [
         "# Schemas of documents",
         "",
-        "What commands print with `-o json` or `-o yaml`, as JSON Schema (draft 2020-12), made from the "
-        "models of these documents. They may gain fields; none is taken away.",
+        "JSON Schemas (draft 2020-12) of the output of `-o json` and `-o yaml`, generated from the result "
+        "models. Later releases may add fields, but never remove one.",
         "",
         "| document | printed by | schema |",
         "|---|---|---|",

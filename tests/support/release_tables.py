@@ -1,6 +1,6 @@
-"""The tables of docs/releases.md: what the code says of each release.
+"""The tables of docs/releases.md: generated from the code's release definitions.
 
-Run as a module it brings them up to date:
+To update them:
 
     PYTHONPATH=tests python -m support.release_tables --write
 """
@@ -16,21 +16,21 @@ PAGE = ROOT / "docs" / "releases.md"
 MARK = "releases"
 
 RULES = {
-    "untolerated_taint": "TaintToleration says",
+    "untolerated_taint": "TaintToleration message",
     "balanced_allocation": "NodeResourcesBalancedAllocation scores",
     "image_volumes": "ImageLocality counts image volumes",
-    "whole_pools": "a pool of devices is judged by the slices of all nodes",
+    "whole_pools": "a device pool is validated across all nodes",
     "repeated_shares": "one request may have several shares of a device",
-    "lost_counters": "counters of a device that is turned down are lost in greedy's search",
+    "lost_counters": "greedy leaks the counters of a rejected device",
     "empty_offers": "an allocatable of 0 keeps devices from serving an extended resource",
     "oversized_unresolvable": "preemption skips a node whose allocatable is below the request",
     "requires_csi_drivers": "VolumeLimitScaling applies to CSI drivers that do not opt in",
-    "workload_cycle": "pod groups are scheduled by the rules of",
-    "current_cycle": "`workloadCycle: Current` means those of",
-    "whole_groups": "pods and groups that preempt evict groups of disruptionMode `all` whole",
-    "gang_jobs": "in simulations an indexed Job is a gang without saying so",
+    "workload_cycle": "variant of the pod group cycle",
+    "current_cycle": "`workloadCycle: Current` selects",
+    "whole_groups": "every preemptor evicts groups with disruptionMode `all` whole",
+    "gang_jobs": "simulations treat an indexed Job as a gang",
 }
-"""Field of `Release` to what it decides."""
+"""The row heading of each `Release` field."""
 
 
 def written(value):
@@ -45,14 +45,14 @@ def written(value):
 
 
 def weight_of(release, plugin):
-    """Return how a release has a plugin: its weight, that it does not score, or that it is not there."""
+    """Return a plugin's weight in a release, a dash if it does not score, or `absent`."""
     entry = release.plugins.get(plugin)
-    return "not there" if entry is None else str(entry.weight) if entry.weight else "–"
+    return "absent" if entry is None else str(entry.weight) if entry.weight else "–"
 
 
 def default_of(release, gate):
     """Return the default of a gate in a release."""
-    return {True: "on", False: "off", None: "not there"}[release.gates.get(gate)]
+    return {True: "on", False: "off", None: "absent"}[release.gates.get(gate)]
 
 
 def table(head, rows):
@@ -84,8 +84,8 @@ def tables():
             *table("rule", rules),
             "## Feature gates",
             "",
-            "Upstream's defaults, for comparison: here every gate is on whose fields an input uses, unless",
-            "it is switched off. Gates of proposals that no release has are left out.",
+            "These are upstream's defaults. kubestow enables a gate if the input uses its fields, unless",
+            "you switch it off. Gates of unreleased proposals are not listed.",
             "",
             *table("gate", gates),
         ]
