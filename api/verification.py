@@ -43,7 +43,7 @@ def check(
     instance : Cluster, Snapshot, str or Path, optional
         The result's input; by default the one that it names.
     name : str
-        What error messages call a result that is not a file.
+        The name in error messages, if the result is not a file.
     """
     document = result.to_dict() if isinstance(result, Result) else result
     if not isinstance(document, Mapping):

@@ -10,7 +10,7 @@ class _Dumper(yaml.CSafeDumper):
     """Also quotes strings that only kubectl reads as numbers or Booleans, such as `08`, `1e3` and `y`."""
 
 
-_Dumper.add_implicit_resolver(  # type: ignore[no-untyped-call]
+_Dumper.add_implicit_resolver(
     "!ambiguous",
     re.compile(r"(?:[yn]|[-+]?(?:0[box][\da-f_]+|(?:\d[\d_]*\.?|\.\d)[\d_]*(?:e[-+]?\d+)?))$", re.IGNORECASE),
     list("yYnN+-.0123456789"),

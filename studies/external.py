@@ -72,8 +72,8 @@ class ExternalScheduler:
     def digest(self) -> str:
         """Hash the files that the command or the function's name refers to."""
         module = self.function.partition(":")[0] if isinstance(self.function, str) else ""
-        argv = self.command or (f"{module.replace('.', '/')}.py",)
-        paths = (Path(self.folder, word) for word in argv)
+        candidates = self.command or (f"{module.replace('.', '/')}.py",)
+        paths = (Path(self.folder, word) for word in candidates)
         return digest_of(("", p.read_bytes()) for p in paths if os.path.isfile(p) and os.access(p, os.R_OK))
 
     def place(self, snapshot: Snapshot) -> Placements | Plan:

@@ -51,8 +51,8 @@ def instances_of_openb(source: Source, files: OpenbFiles, file: str, place: str)
     for shuffle in shuffles:
         chosen = {**given, **shuffle}
         origin = Openb(nodes, pods, OpenbOptions.of(chosen.items()))
-        texts = "".join(f" {name}={value}" for name, value in chosen.items())
-        yield Instance(f"{files.pods} on {files.nodes}{texts}", source.family or files.pods, origin, digest)
+        suffix = "".join(f" {name}={value}" for name, value in chosen.items())
+        yield Instance(f"{files.pods} on {files.nodes}{suffix}", source.family or files.pods, origin, digest)
 
 
 def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Iterator[Instance]:
@@ -69,14 +69,14 @@ def instances_of_trace(source: Source, trace: str, file: str, place: str) -> Ite
         If the trace or its cluster cannot be read, or a time is beyond the trace.
     """
     path = existing_path(file, f"{place}.trace", trace)
-    cluster, texts = _cluster(source, file, place)
+    cluster, suffix = _cluster(source, file, place)
     scanned = scan(Path(path))
     contents = list(read_files(cluster.paths))
     cluster.snapshot(name=file, contents=contents)  # validates the objects
     digest = trace_digest(scanned.digest, contents)
     for at in _times(source, scanned.end):
         when = "" if at is None else f" at {_seconds(at)}"
-        yield Instance(f"{trace}{texts}{when}", source.family or trace, OfTrace(path, at, cluster), digest)
+        yield Instance(f"{trace}{suffix}{when}", source.family or trace, OfTrace(path, at, cluster), digest)
 
 
 def _word(value: bool | int | float | str) -> str:

@@ -10,7 +10,7 @@ import os
 import subprocess
 import sys
 import tempfile
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from statistics import median
 from typing import TYPE_CHECKING, Final
 
@@ -20,7 +20,7 @@ from ...models.results.regress import TimedInstance, Timing
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-_PATIENCE: Final = 60.0
+_VERSION_TIMEOUT: Final = 60.0
 """The timeout of the version query, in seconds."""
 
 # Keep the current folder off the path: it may hold another kubestow.
@@ -29,10 +29,11 @@ _MODULE: Final = ("-P", "-m", "kubestow")
 
 @dataclass(frozen=True)
 class Installed:
-    """An installed kubestow: how it is called, and its version."""
+    """An installed kubestow: its command, version and, unless inherited, environment variables."""
 
     command: tuple[str, ...]
     version: str
+    environment: Mapping[str, str] | None = field(default=None, compare=False)
 
 
 def this_kubestow(version: str) -> Installed:
@@ -48,16 +49,23 @@ def other_kubestow(path: str) -> Installed:
     KubestowError
         If the path is neither.
     """
+    # PYTHONPATH would put this kubestow ahead of the other installation's.
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     for command in ((path, *_MODULE), (path,)):
         try:
             answer = subprocess.run(
-                [*command, "--version"], capture_output=True, text=True, timeout=_PATIENCE, check=False
+                [*command, "--version"],
+                capture_output=True,
+                text=True,
+                env=environment,
+                timeout=_VERSION_TIMEOUT,
+                check=False,
             )
         except (OSError, subprocess.TimeoutExpired):
             break
         name, comma, version = answer.stdout.strip().partition(", version ")
         if answer.returncode == 0 and name == "kubestow" and comma:
-            return Installed(command, version)
+            return Installed(command, version, environment)
     raise KubestowError(
         f"--against: {path} is neither a kubestow executable nor a Python with kubestow installed"
     )
@@ -117,7 +125,7 @@ def _timed(
     for turn in range(repeats):
         for install in (ours, other) if turn % 2 == 0 else (other, ours):
             try:
-                seconds[install].append(_cpu_seconds([*install.command, *arguments]))
+                seconds[install].append(_cpu_seconds([*install.command, *arguments], install.environment))
             except KubestowError as error:
                 return TimedInstance(
                     instance=name,
@@ -138,7 +146,7 @@ def _row(name: str | None, seconds: float, other_seconds: float) -> TimedInstanc
     )
 
 
-def _cpu_seconds(command: Sequence[str]) -> float:
+def _cpu_seconds(command: Sequence[str], environment: Mapping[str, str] | None) -> float:
     """Run a command and discard its output.
 
     Raises
@@ -146,8 +154,8 @@ def _cpu_seconds(command: Sequence[str]) -> float:
     KubestowError
         If it fails, with the last line that it wrote to stderr.
     """
-    with tempfile.TemporaryFile() as argv:
-        process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=argv)
+    with tempfile.TemporaryFile() as log:
+        process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=log, env=environment)
         try:
             _, status, usage = os.wait4(process.pid, 0)
         except BaseException:
@@ -156,7 +164,7 @@ def _cpu_seconds(command: Sequence[str]) -> float:
             raise
         process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode != 0:
-            argv.seek(0)
-            lines = argv.read().decode(errors="replace").strip().splitlines()
+            log.seek(0)
+            lines = log.read().decode(errors="replace").strip().splitlines()
             raise KubestowError(lines[-1] if lines else f"exit code {process.returncode}")
     return usage.ru_utime + usage.ru_stime

@@ -49,7 +49,9 @@ def checked(suite, other, ratio):
     return result, json.loads(result.stdout)["timing"]
 
 
-def test_a_time_that_has_grown_since_an_installed_version_fails_the_check(suite, tmp_path):
+def test_a_time_that_has_grown_since_an_installed_version_fails_the_check(suite, tmp_path, monkeypatch):
+    (tmp_path / "kubestow").symlink_to(ROOT)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))  # must not shadow the other installation
     (tmp_path / "before").mkdir()
     (tmp_path / "before/__init__.py").touch()
     (tmp_path / "before/__main__.py").write_text(BEFORE)
