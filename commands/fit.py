@@ -8,7 +8,7 @@ import click
 
 from .group import INTERRUPTED, leave
 from .help import Command
-from .inputs import input_options, limits_of, operation, search_options, several_instances
+from .inputs import input_options, limits_of, operation, refuse_twice, search_options, several_instances
 from .live import live_options
 from .printing import Printing, printing
 
@@ -61,8 +61,7 @@ def fit(
 
     if limits_of(choices).evictions == 0 and evict:
         raise click.UsageError("--evict and --no-evictions cannot be combined")
-    if template == "-" and "-" in instances:
-        raise click.UsageError("standard input (-) can be read only once")
+    refuse_twice([*instances, template])
     with operation(instances, choices) as (cluster, search):
         result = rounds.fit(
             cluster, template, most=count, evict=evict, ignore_pending=ignore_pending, **search

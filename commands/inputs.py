@@ -30,14 +30,19 @@ OPENB: Final = "openb"
 _COMBINE: Final = "to combine files, pass their folder"
 
 
-def complete_instance(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Offer the names of bundled instances, and leave paths to the shell."""
+def names_or_files(names: Iterable[str], incomplete: str) -> list[CompletionItem]:
+    """Complete bundled names, and leave paths to the shell."""
     from click.shell_completion import CompletionItem
 
+    matches = [CompletionItem(name) for name in names if name.startswith(incomplete)]
+    return [*matches, CompletionItem(incomplete, type="file")]
+
+
+def complete_instance(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Complete a bundled instance or a path."""
     from ..instances import catalogue
 
-    names = [CompletionItem(name) for name in catalogue.names() if name.startswith(incomplete)]
-    return [*names, CompletionItem(incomplete, type="file")]
+    return names_or_files(catalogue.names(), incomplete)
 
 
 def complete_pending_pod(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:

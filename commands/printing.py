@@ -16,6 +16,7 @@ import click
 from .group import complain
 from .help import shared_option
 from .inputs import write_notes
+from .options import options
 from .voice import flush_notes, note, status, voice_options
 
 if TYPE_CHECKING:
@@ -235,11 +236,7 @@ def printing(
             decorators += _POD_OPTIONS
         elif namespace:
             decorators.append(_namespace_option(namespace))
-        decorators.append(voice_options)
-        command: Callable[..., Any] = run
-        for decorator in reversed(decorators):
-            command = decorator(command)
-        return command
+        return options(*decorators, voice_options)(run)
 
     return decorate
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -11,6 +11,7 @@ from .help import Command
 from .inputs import input_options, operation, refuse_twice, search_options, several_instances
 from .live import live_options
 from .moving import move_options, moves_of
+from .options import FILE
 from .printing import Printing, check_second_output, printing, save_changes
 
 if TYPE_CHECKING:
@@ -18,8 +19,6 @@ if TYPE_CHECKING:
     from ..models.moves import MoveOptions
     from ..models.results.consolidation import Consolidation
     from ..models.results.provision import Provision
-
-_FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 
 
 @click.command(
@@ -38,7 +37,7 @@ Examples:
 @click.option(
     "--node-groups",
     metavar="FILE",
-    type=_FILE,
+    type=FILE,
     multiple=True,
     required=True,
     help="Node groups, a scenario with an autoscaler, Karpenter's catalogue, or bundled: three-sizes.",
@@ -46,7 +45,7 @@ Examples:
 @click.option(
     "--max-price", metavar="P", help="Spend at most P, placing higher priorities first.  [default: no limit]"
 )
-@click.option("--write-changes", metavar="FILE", type=_FILE, help="Write the purchase as a file for what-if.")
+@click.option("--write-changes", metavar="FILE", type=FILE, help="Write the purchase as a file for what-if.")
 @click.option(
     "--consolidate",
     is_flag=True,

@@ -10,7 +10,14 @@ import click
 from .external import scheduler_of, scheduler_options
 from .group import INCOMPLETE, INTERRUPTED, leave
 from .help import Command, CommandGroup
-from .inputs import complete_instance, detected_version_option, effort_options, gates_option, search_of
+from .inputs import (
+    complete_instance,
+    detected_version_option,
+    effort_options,
+    gates_option,
+    names_or_files,
+    search_of,
+)
 from .options import FiniteRange, options
 from .printing import Printing, printing
 from .voice import observed, status
@@ -22,13 +29,10 @@ if TYPE_CHECKING:
 
 
 def complete_suite(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Offer the bundled suite, and leave paths to the shell."""
-    from click.shell_completion import CompletionItem
-
+    """Complete the bundled suite or a path."""
     from ..instances.suites.file import CATALOGUE
 
-    bundled = [CompletionItem(CATALOGUE)] if CATALOGUE.startswith(incomplete) else []
-    return [*bundled, CompletionItem(incomplete, type="file")]
+    return names_or_files([CATALOGUE], incomplete)
 
 
 _suite_argument = click.argument("suite", shell_complete=complete_suite)

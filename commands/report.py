@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .help import Command
-from .inputs import OPENB, clusters, complete_instance, input_options
+from .inputs import OPENB, clusters, complete_instance, input_options, refuse_twice
+from .options import FILE
 from .printing import warn_if_format
 from .voice import note, progress_display, voice_options
 
@@ -38,7 +39,7 @@ Examples:
     "--output",
     "--output-file",
     metavar="FILE",
-    type=click.Path(dir_okay=False, allow_dash=True),
+    type=FILE,
     help="The HTML file, or `-` for standard output.",
 )
 @click.option(
@@ -59,7 +60,7 @@ Examples:
     "whys",
     metavar="FILE",
     multiple=True,
-    type=click.Path(dir_okay=False, allow_dash=True),
+    type=FILE,
     help="Include the output of explain --why -o json. May be repeated.",
 )
 @click.option("--log", metavar="FILE", type=click.Path(dir_okay=False), help="Events of simulate --log.")
@@ -98,8 +99,7 @@ def report(
 
     if output is None and plot is None:
         raise click.UsageError("specify -o FILE for a page, or --plot FILE for a figure")
-    if [document, *instance, *whys, log].count("-") > 1:
-        raise click.UsageError("standard input (-) can be read only once")
+    refuse_twice([document, *instance, *whys, log or ""])
     if figure is not None and plot is None:
         raise click.UsageError("--figure requires --plot")
     if reporting.is_study(document):

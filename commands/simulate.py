@@ -10,7 +10,14 @@ import click
 
 from ..instances.dump import DUMP_TO_FILE
 from .help import Command
-from .inputs import detected_version_option, gates_option, live_cluster, log_loaded, write_notes
+from .inputs import (
+    detected_version_option,
+    gates_option,
+    live_cluster,
+    log_loaded,
+    names_or_files,
+    write_notes,
+)
 from .live import live_options, refuse_stray
 from .plugin import is_plugin
 from .printing import Printing, printing
@@ -23,13 +30,10 @@ if TYPE_CHECKING:
 
 
 def complete_scenario(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Offer the names of bundled scenarios, and leave paths to the shell."""
-    from click.shell_completion import CompletionItem
-
+    """Complete a bundled scenario or a path."""
     from ..instances import scenarios
 
-    names = [CompletionItem(name) for name in scenarios.NAMES if name.startswith(incomplete)]
-    return [*names, CompletionItem(incomplete, type="file")]
+    return names_or_files(scenarios.NAMES, incomplete)
 
 
 @click.command(

@@ -18,11 +18,10 @@ from .help import Command
 from .inputs import (
     OPENB,
     clusters,
-    complete_instance,
     input_options,
     search_of,
     search_options,
-    stdin_once,
+    several_instances,
     weight_option,
     work_limit_option,
 )
@@ -52,13 +51,7 @@ Examples:
   kubestow study study.yaml --into results --workers 2
 """,
 )
-@click.argument(
-    "instances",
-    nargs=-1,
-    metavar="[INSTANCE]...",
-    callback=stdin_once,
-    shell_complete=complete_instance,
-)
+@several_instances
 @into_options
 @scheduler_options
 @printing("wide", "csv", "json")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -17,12 +17,11 @@ from .inputs import (
     search_options,
 )
 from .live import live_options, wants_live
+from .options import FILE
 from .printing import Printing, check_second_output, printing, save_changes
 
 if TYPE_CHECKING:
     from ..models.results.suggest import SuggestDocument
-
-_FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 
 
 @click.command(
@@ -55,15 +54,15 @@ Examples:
     is_flag=True,
     help="Allow other pods to be evicted or left unscheduled.",
 )
-@click.option("--costs", metavar="FILE", type=_FILE, help="Costs and limits of steps (docs/suggest.md).")
+@click.option("--costs", metavar="FILE", type=FILE, help="Costs and limits of steps (docs/suggest.md).")
 @click.option(
     "--node-groups",
     metavar="FILE",
-    type=_FILE,
+    type=FILE,
     multiple=True,
     help="Node groups, as in docs/provision.md; otherwise copies of nodes of the input can be added.",
 )
-@click.option("--save", metavar="FILE", type=_FILE, help="Write the first suggestion for what-if --scenario.")
+@click.option("--save", metavar="FILE", type=FILE, help="Write the first suggestion for what-if --scenario.")
 @printing(
     *("wide", "name", "json", "yaml"),
     names="the objects that the first suggestions change",

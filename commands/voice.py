@@ -5,12 +5,13 @@ from __future__ import annotations
 import sys
 import threading
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import click
 
 from .group import complain
 from .help import shared_option
+from .options import options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -18,8 +19,6 @@ if TYPE_CHECKING:
     from ..api.observer import Observer
     from ..models.plan import Plan
     from ..reports.progress import Listener
-
-F = TypeVar("F", bound="Callable[..., Any]")
 
 PATIENCE: Final = 1.0
 """Seconds before a delayed status line appears."""
@@ -35,29 +34,15 @@ def _note_flag(ctx: click.Context, param: click.Parameter, value: bool) -> bool:
     return value
 
 
-def voice_options(function: F) -> F:
-    """Add `-q` and `-v`, whose values `is_quiet` and `is_verbose` return."""
-    decorators = (
-        shared_option(
-            "-q",
-            "--quiet",
-            is_flag=True,
-            expose_value=False,
-            callback=_note_flag,
-            help="Suppress progress and notes on stderr.",
-        ),
-        shared_option(
-            "-v",
-            "--verbose",
-            is_flag=True,
-            expose_value=False,
-            callback=_note_flag,
-            help="Log loading, search and replay details.",
-        ),
+voice_options = options(
+    *(
+        shared_option(*flags, is_flag=True, expose_value=False, callback=_note_flag, help=text)
+        for *flags, text in (
+            ("-q", "--quiet", "Suppress progress and notes on stderr."),
+            ("-v", "--verbose", "Log loading, search and replay details."),
+        )
     )
-    for decorator in reversed(decorators):
-        function = decorator(function)
-    return function
+)
 
 
 def is_quiet() -> bool:

@@ -10,7 +10,7 @@ from .group import INTERRUPTED, leave
 from .help import Command
 from .inputs import input_options, operation, refuse_twice, search_options, several_instances
 from .live import live_options
-from .options import options
+from .options import FILE, options
 from .printing import Printing, pod_names, printing, save_changes
 from .voice import log_solved
 
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
     from ..models.inputs.changes import ChangeSet
 
-_FILE: Final = click.Path(dir_okay=False, allow_dash=True)
 _FILES: Final = ("scenario", "node_groups", "profile")
 _CHANGES: Final = (
     "add-nodes",
@@ -44,7 +43,7 @@ change_options = options(
         "node-groups",
         "FILE",
         "Node groups, as in docs/provision.md.",
-        _FILE,
+        FILE,
     ),
     _repeated("remove", "NODE", "Remove a node; controllers recreate its pods."),
     _repeated("cordon", "NODE", "Cordon a node."),
@@ -54,8 +53,8 @@ change_options = options(
     _repeated("outage", "ZONE", "Like --zone-down, but the nodes stay, unreachable and tainted."),
     _repeated("scale", "KIND/NAME=N", "Scale a workload: deploy/web=20, sts/shop/db=5."),
     _repeated("set", "KIND/NAME:PATH=VALUE", "Set a field: pod/shop/web-0:spec.priority=9. null removes it."),
-    _repeated("profile", "FILE", "Use this KubeSchedulerConfiguration.", _FILE),
-    _repeated("scenario", "FILE", "Read a separate scenario from this file.", _FILE),
+    _repeated("profile", "FILE", "Use this KubeSchedulerConfiguration.", FILE),
+    _repeated("scenario", "FILE", "Read a separate scenario from this file.", FILE),
 )
 
 
@@ -74,7 +73,7 @@ Examples:
 @several_instances
 @change_options
 @click.option(
-    "--save", metavar="FILE", type=_FILE, help="Save the changes given as options to a scenario file."
+    "--save", metavar="FILE", type=FILE, help="Save the changes given as options to a scenario file."
 )
 @printing("wide", "name", "json", "yaml", names="the affected pods", pods=True)
 @search_options
