@@ -7,6 +7,7 @@ a budget.)
 Source: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (filterPodsWithPDBViolation).
 """
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -75,7 +76,23 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
 
 def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, paid for or not, in input order."""
-    label_cls = cluster.pods[i].label_cls
-    return cluster.memo(
-        ("budgets of", label_cls), lambda: tuple(b for b in budgets(cluster) if b.matches(cluster, i))
-    )
+    info = cluster.pods[i]
+
+    def resolve() -> tuple[Budget, ...]:
+        index = cluster.memo("budgets by label", lambda: _by_label(cluster))
+        near = (b for label in (None, *info.labels.items()) for b in index.get((info.namespace, label), ()))
+        return tuple(sorted((b for b in near if b.matches(cluster, i)), key=lambda b: b.index))
+
+    return cluster.memo(("budgets of", info.label_cls), resolve)
+
+
+def _by_label(cluster: "Cluster") -> dict[tuple[str, tuple[str, str] | None], list[Budget]]:
+    """List each budget under its namespace and the labels of its rarest `In` requirement, if it has one."""
+    users = Counter(each for budget in budgets(cluster) for each in budget.selector.requirements)
+    index: dict[tuple[str, tuple[str, str] | None], list[Budget]] = {}
+    for budget in budgets(cluster):
+        wanted = (each for each in budget.selector.requirements if each.operator == "In")
+        rarest = min(wanted, key=users.__getitem__, default=None)
+        for label in [None] if rarest is None else [(rarest.key, value) for value in rarest.values]:
+            index.setdefault((budget.namespace, label), []).append(budget)
+    return index
