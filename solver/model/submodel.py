@@ -142,6 +142,7 @@ class Triplets:
 
 def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Ints) -> tuple[Ints, Ints]:
     """Tighten variable bounds by propagating each row's minimum and maximum activity."""
+    terms = Triplets(*(each[terms.value != 0] for each in (terms.row, terms.column, terms.value)))
     up, size = terms.value > 0, np.abs(terms.value)
     for _ in range(PASSES):
         least, most = terms.reach(low, high, len(floor))
