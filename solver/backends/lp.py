@@ -6,7 +6,6 @@ MathOpt is imported on first use, because most rounds need no LP.
 from __future__ import annotations
 
 import math
-from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from numpy.typing import ArrayLike, NDArray
+    from ortools.math_opt import model_pb2
     from ortools.math_opt.python import mathopt
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
@@ -112,21 +112,31 @@ def solve_rows(
     simplex: bool = False,
 ) -> LinearSolution:
     """Minimise a cost over rows without enforcement literals; `simplex` uses GLOP at any size."""
+    from ortools.math_opt.core.python import solver
     from ortools.math_opt.python import mathopt
 
     kind = mathopt.SolverType.GLOP if simplex or len(rows.terms.column) <= LARGE else mathopt.SolverType.PDLP
-    limit = _limited(seconds, len(rows.floor))
-    model, solutions = _model(rows, cost), []
-    with suppress(Exception):  # as in `LinearProgram.optimize`
-        result = mathopt.solve(model, kind, params=limit, model_params=_sparse(), interrupter=interrupter)
-        _charge(result, len(rows.floor), len(rows.low))
-        solutions = result.solutions
-    if not solutions:
+    try:  # `mathopt.solve` spends more time on converting the model and the result than GLOP on solving
+        result = solver.solve(
+            _model(rows, cost),
+            kind.value,
+            mathopt.StreamableSolverInitArguments().to_proto(),
+            _limited(seconds, len(rows.floor)).to_proto(),
+            mathopt.ModelSolveParameters().to_proto(),
+            None,
+            mathopt.CallbackRegistration().to_proto(),
+            None,
+            interrupter and interrupter.pybind_interrupter,
+        )
+    except Exception:  # as in `LinearProgram.optimize`
         return LinearSolution()
-    dual, primal = solutions[0].dual_solution, solutions[0].primal_solution
+    _charge(result, len(rows.floor), len(rows.low))
+    if not result.solutions:
+        return LinearSolution()
+    found = result.solutions[0]
     return LinearSolution(
-        None if dual is None else _dense(dual.dual_values, len(rows.floor)),
-        None if primal is None else _dense(primal.variable_values, len(rows.low)),
+        np.array(found.dual_solution.dual_values.values) if found.HasField("dual_solution") else None,
+        np.array(found.primal_solution.variable_values.values) if found.HasField("primal_solution") else None,
     )
 
 
@@ -159,7 +169,7 @@ def _sparse() -> mathopt.ModelSolveParameters:
     )
 
 
-def _charge(result: mathopt.SolveResult, rows: int, variables: int) -> None:
+def _charge(result: Any, rows: int, variables: int) -> None:
     iterations = result.solve_stats.simplex_iterations + result.solve_stats.first_order_iterations
     work.charge(work.CALL + work.ENTRY * (rows + variables) + work.PIVOT * rows * iterations)
 
@@ -178,10 +188,9 @@ def _dense(sparse: Mapping[Any, float], size: int) -> Floats:
     return dense
 
 
-def _model(rows: Rows, cost: Ints) -> mathopt.Model:
+def _model(rows: Rows, cost: Ints) -> model_pb2.ModelProto:
     """Build the model from whole arrays, which is much faster than one call per term."""
     from ortools.math_opt import model_pb2
-    from ortools.math_opt.python import mathopt
 
     proto = model_pb2.ModelProto()
     proto.variables.ids.extend(range(len(rows.low)))
@@ -198,4 +207,4 @@ def _model(rows: Rows, cost: Ints) -> mathopt.Model:
     matrix.row_ids.extend(rows.terms.row.tolist())
     matrix.column_ids.extend(rows.terms.column.tolist())
     matrix.coefficients.extend(rows.terms.value.astype(float).tolist())
-    return mathopt.Model.from_model_proto(proto)
+    return proto

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
+from itertools import chain, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...encoders.linear import LOWEST
+from ...encoders.linear import HIGHEST, LOWEST
 from ..backends.lp import solve_rows
 from ..backends.sparse_rows import Rows, Sparse
 from .lp_relaxation import safe_bound
@@ -46,6 +47,19 @@ class IntegerProgram:
         self.upper: list[int] = []
         self.rows: list[Row] = []
 
+    @classmethod
+    def of(cls, rows: Rows) -> IntegerProgram:
+        """Copy rows without literals, over variables whose lower bound is zero."""
+        program, columns, values = cls(), rows.terms.column.tolist(), rows.terms.value.tolist()
+        program.upper = rows.high.tolist()
+        for r, (start, end) in enumerate(pairwise(rows.terms.start.tolist())):
+            terms = dict(zip(columns[start:end], values[start:end], strict=True))
+            if rows.ceiling[r] != HIGHEST:
+                program.rows.append(Row(terms, int(rows.ceiling[r])))
+            if rows.floor[r] != LOWEST:
+                program.rows.append(Row({x: -a for x, a in terms.items()}, -int(rows.floor[r])))
+        return program
+
     def variable(self, upper: int) -> int:
         """Add a variable and return its index."""
         self.upper.append(upper)
@@ -54,14 +68,15 @@ class IntegerProgram:
     def minimise(self, cost: Mapping[int, int], extra: Sequence[Row], deadline: Deadline) -> Minimum | None:
         """Bound a cost under additional rows; None if the solver returns no dual values."""
         rows = [*self.rows, *extra]
-        pairs = np.array([pair for row in rows for pair in sorted(row.terms.items())], dtype=np.int64)
-        columns, coefficients = pairs.reshape(-1, 2).T
+        columns = np.fromiter(chain.from_iterable(row.terms for row in rows), np.int64)
+        coefficients = np.fromiter(chain.from_iterable(row.terms.values() for row in rows), np.int64)
         starts = np.cumsum([0, *(len(row.terms) for row in rows)])
+        order = np.argsort(np.repeat(np.arange(len(rows)), np.diff(starts)) * len(self.upper) + columns)
         none = np.zeros(len(rows) + 1, dtype=np.int64)
         matrix = Rows(
             low=np.zeros(len(self.upper), dtype=np.int64),
             high=np.array(self.upper, dtype=np.int64),
-            terms=Sparse(starts, columns, coefficients),
+            terms=Sparse(starts, columns[order], coefficients[order]),
             floor=np.full(len(rows), LOWEST),
             ceiling=np.array([row.limit for row in rows], dtype=np.int64),
             literals=Sparse(none, none[:0], none[:0]),

@@ -1,8 +1,8 @@
 """A linear relaxation over node pools, which bounds the tiers of placements, violations and evictions.
 
-A pool is a set of nodes that the same classes may use and that share their spread domains. Nodes with
-stranded capacity are pools of their own. Variables count the placed pods of each class and the victims of
-each group in each pool. Rows state:
+A pool is a set of nodes of similar size that the same classes may use and that share their spread domains.
+Nodes with stranded capacity are pools of their own. Variables count the placed pods of each class and the
+victims of each group in each pool. Rows state:
 
 - the capacities (`solver.bounds.capacities`) summed over a pool, and cuts for large pods (`rounding_cuts`);
 - PodDisruptionBudgets and the limits on evictions;
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from .safe_bounds import Floats
 
-_MOST_POOLS: Final = 32
+_MOST_POOLS: Final = 48
 _MOST_GANG_POOLS: Final = 200
 _MOST_VARIABLES: Final = 16_000
 _CUT_ROUNDS: Final = 6
@@ -72,6 +72,7 @@ def node_pools(problem: Problem) -> Ints:
         concerned[cls.mask.astype(np.int32).tobytes()] += cls.size
     for group in spread_groups(problem, hard_constraints):
         concerned[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
+    concerned[_sizes(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 3
     concerned[_stranded(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 4
     pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
     for division, _ in concerned.most_common():
@@ -103,12 +104,26 @@ def _steps(problem: Problem) -> dict[str, int]:
     return steps
 
 
+def _sizes(problem: Problem) -> Ints:
+    """Number the node sizes. In a sum, one size's spare memory would make up for another's spare CPU."""
+    cluster = problem.cluster
+    asked = cluster.usage[list(cluster.pending)].any(axis=0)
+    magnitudes = np.log2(1 + cluster.allocatable[asked].astype(float))
+    steps = np.round(2 * (magnitudes.max(axis=1, keepdims=True, initial=0) - magnitudes))
+    return np.unique(steps.T, axis=0, return_inverse=True)[1].reshape(-1)
+
+
 def _stranded(problem: Problem) -> Bools:
     """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
     cpu, memory = np.maximum(problem.free_now[:2], 0) * usage[::-1, None]
     scarce, other = (cpu, memory) if cpu.sum() < memory.sum() else (memory, cpu)
     return np.asarray(3 * other < scarce)
+
+
+def _level(counts: Ints, pods: int) -> int:
+    """Return the highest minimum of some counts that a number of further pods can reach."""
+    return int(((np.cumsum(np.sort(counts)) + pods) // np.arange(1, len(counts) + 1)).min())
 
 
 class PoolRelaxation:
@@ -282,7 +297,7 @@ class PoolRelaxation:
         for term, classes in carriers.items():
             ids = cluster.domains(term.topology_key).ids
             matching = problem.select(partial(matches_incoming, cluster, term), among=term.selector)
-            self._add_exclusion(ids, classes, np.flatnonzero(matching.fixed).tolist(), matching.victims)
+            self._add_ceiling(ids, classes, matching.fixed, matching.victims, 1)
 
     def _add_host_ports(self) -> None:
         problem, pods = self._problem, self._problem.cluster.pods
@@ -294,24 +309,32 @@ class PoolRelaxation:
             holders = {i for i in problem.cluster.bound if pods[i].ports and conflict([port], pods[i].ports)}
             taken = [pods[i].initial_node for i in holders.intersection(problem.fixed_pods)]
             victims = [v for v in problem.victims if v.pod in holders]
-            self._add_exclusion(np.arange(problem.cluster.n_nodes, dtype=np.int32), classes, taken, victims)
+            nodes = np.arange(problem.cluster.n_nodes, dtype=np.int32)
+            self._add_ceiling(nodes, classes, np.isin(nodes, taken).astype(np.int64), victims, 1)
 
-    def _add_exclusion(
+    def _add_ceiling(
         self,
         ids: NDArray[np.int32],
         classes: Sequence[PodClass],
-        taken: list[int],
+        fixed: Ints,
         victims: Sequence[VictimClass],
+        ceiling: int,
     ) -> None:
-        """Allow one pod of the classes in each domain that has no `taken` node and has lost its victims."""
-        usable = np.logical_or.reduce([c.mask for c in classes]) & ~np.isin(ids, ids[taken])
-        vacant = usable & ~np.isin(ids, ids[[v.node for v in victims]])
-        evicted = {int(self._evicted[v.index]): -1 for v in victims}
+        """Let the classes fill each domain up to a count that includes the `fixed` pods and the victims."""
+        keyed, size = ids >= 0, int(ids.max()) + 1
+        most = np.maximum(ceiling - np.bincount(ids[keyed], fixed[keyed], size).astype(np.int64), 0)
+        victims = [v for v in victims if keyed[v.node]]
+        vacant = most.copy()
+        np.subtract.at(vacant, ids[[v.node for v in victims]], [v.size for v in victims])
+        usable = keyed & np.logical_or.reduce([c.mask for c in classes])
         for pools in (self._every, *([p] for p in np.unique(self._pools[usable]).tolist())):
-            here, placed = np.isin(self._pools, pools), self._count(classes, pools)
-            if len(np.unique(ids[vacant & here])) < sum(c.size for c in classes):
-                self._program.rows.append(Row(placed, len(np.unique(ids[usable & here]))))
-                self._program.rows.append(Row(placed | evicted, len(np.unique(ids[vacant & here]))))
+            inside = np.zeros(size, dtype=np.bool_)
+            inside[ids[usable & np.isin(self._pools, pools)]] = True
+            if (free := int(np.maximum(vacant[inside], 0).sum())) < sum(c.size for c in classes):
+                placed = self._count(classes, pools)
+                evicted = {int(self._evicted[v.index]): -1 for v in victims if inside[ids[v.node]]}
+                self._program.rows.append(Row(placed, int(most[inside].sum())))
+                self._program.rows += [Row(placed | evicted, free)] if evicted else []
 
     def _add_spread(self, group: SpreadGroup) -> None:
         counted = group.eligible & (group.domain_of >= 0)
@@ -330,10 +353,15 @@ class PoolRelaxation:
             on_nodes[v.node] += v.size
         running = by_domain(on_nodes)
         reachable = by_domain(np.sum([c.limit for c in group.matching.classes], axis=0))
-        least, most = (0, 0) if group.counts_from_zero else (running.min(), (running + reachable).min())
+        least = most = 0
+        if not group.counts_from_zero:
+            before_last = sum(c.size for c in group.matching.classes) - 1
+            least, most = running.min(), min((running + reachable).min(), _level(running, before_last))
         space = np.clip(most + skew - by_domain(group.matching.fixed), 0, reachable)
         self._program.rows.append(Row(self._count(carriers, self._every), int(space.sum())))
         if len(domains) > _MOST_POOLS:
+            ids = np.where(counted, group.domain_of, -1)
+            self._add_ceiling(ids, carriers, group.matching.fixed, group.matching.victims, int(most + skew))
             return
         rise = self._program.variable(int(most - least))  # of the global minimum
         for domain, lead in zip(domains, (running - least).tolist(), strict=True):

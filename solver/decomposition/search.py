@@ -61,7 +61,7 @@ LEAST = 200
 MOST = 32
 
 # Share of the time for bounding the whole round, if the bounds of its parts do not add up.
-_BOUNDING_SHARE = 0.03
+_BOUNDING_SHARE = 0.07
 
 
 @dataclass(frozen=True)
@@ -236,7 +236,8 @@ class _Parts:
             above &= all(result.bounds[tier.name] == result.values[tier.name] for result in results)
         if not above and not interrupted and self._problem.fits_in_64_bits:
             with contained():
-                bound_open_tiers(PoolRelaxation(self._problem), known, Deadline.after(self._bounding_seconds))
+                until = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
+                bound_open_tiers(PoolRelaxation(self._problem), known, until)
         return RoundResult(
             best,
             valuation,

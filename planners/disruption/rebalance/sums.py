@@ -35,7 +35,7 @@ from ....solver.bounds.sums import Sums
 from ....solver.plans.topology import HOSTNAME
 from ...packing.exclusion import exclusive_classes
 from .evenness import least_squares
-from .spread_floors import spread_floors
+from .spread_floors import node_limits, spread_floors
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -176,6 +176,8 @@ class MoveSums(Sums):
             self.model.add(sum(amount * self.free[n] for n, amount in added if n in self.free) <= quota.free)
         self._add_sets(self.model, self._loads(within_domains=False))
         for supply, taken, _ in self._counted_capacities():
+            self._row(self.model, supply > 0, supply, taken)
+        for supply, taken in node_limits(problem, self._certain):
             self._row(self.model, supply > 0, supply, taken)
         self._add_conflicts()
         gone, count, paid = Terms(), Terms(), Terms()
