@@ -16,6 +16,7 @@ RUN wheel=$(ls /wheels/kubestow-*.whl) \
     && pip install --no-cache-dir --constraint /tmp/constraints.txt "${wheel}[dask,exporter,report,study,traces]" \
     && rm -r /wheels /tmp/constraints.txt \
     && useradd --uid 10001 --no-create-home kubestow
+ENV NUMBA_CACHE_DIR=/tmp/numba
 USER 10001
 WORKDIR /tmp
 ENTRYPOINT ["kubestow"]

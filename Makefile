@@ -8,7 +8,9 @@ BIN    := $(VENV)/bin
 STAMP  := $(VENV)/.installed
 RUNTIME := $(VENV)/.runtime
 # pip does not compile an editable install. With PYTHONDONTWRITEBYTECODE set, every process would do it again.
-COMPILE := $(BIN)/python -m compileall -q *.py $(dir $(wildcard */__init__.py))
+# The second command fills Numba's cache, so that the first large round has the compiled search.
+COMPILE := $(BIN)/python -m compileall -q *.py $(dir $(wildcard */__init__.py)) && \
+           $(BIN)/python -m kubestow.solver.kernel.compiler
 INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint constraints.txt
 # Of `make wheel-test`: make wheel-test PYTHONS='python3.11 python3.13'.
 PYTHONS ?= $(PYTHON)

@@ -19,9 +19,10 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# Units for a reading of the meter, a local-search move, a solver call, and a variable or row passed to it.
+# Units for a reading, a local-search move, a compiled step, a solver call, and a variable or row in it.
 READING: Final = 2e-4
 MOVE: Final = 1e-4
+STEP: Final = 2e-6
 CALL: Final = 5e-3
 ENTRY: Final = 3e-5
 # Units for one unit of CP-SAT's deterministic time, and for one simplex iteration on one row.

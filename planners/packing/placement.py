@@ -1,43 +1,46 @@
-"""Pods on nodes that may be overloaded for a while, and the moves that remove the overload.
+"""Pods on nodes that may be overloaded for a while.
 
-A `Layout` enforces topology spread, anti-affinity and host ports at every step. Capacity is a weighted
-penalty, as in guided local search (Voudouris and Tsang, 1999). Other constraints are left to the filters that
-turn a placement into a plan.
+A `Layout` enforces topology spread, pod affinity and host ports at every step, and `solver.kernel` removes
+the overload. Other constraints are left to the filters that turn a placement into a plan.
 """
 
 from __future__ import annotations
 
+from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...framework.rules.affinity import required_affinity
+from ...framework.rules.affinity import matches_incoming, required_affinity
 from ...framework.rules.affinity_groups import term_matcher
 from ...solver.bounds.capacities import capacities_of
+from ...solver.kernel import loops
+from ...solver.kernel.arrays import MOVABLE, PINNED, STEPS, Arrays, build_arrays, freedom_of, with_regions
+from ...solver.kernel.compiler import load_loops
 from ...solver.local.building import usable_nodes
 from ...solver.local.construction import usable_capacity_lost
 from ...solver.local.coupling import rules_by_pod
-from ...solver.local.items import OUT, Item, Region
+from ...solver.local.items import OUT, Item, Region, Tie
 from ...solver.local.layout import BitField, Layout
-from ...solver.local.ties import affinity_ties
-from ...solver.work import MOVE, charge
+from ...solver.local.ties import Affinity, affinity_ties
+from ...solver.work import MOVE, STEP, charge
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.vocabulary.arrays import Bools
+    from ...framework.vocabulary.arrays import Bools, Ints
     from ...solver.bounds.safe_bounds import Floats
     from ...solver.deadline import Deadline
 
-# Target nodes that one repair step compares, and the best swaps that it tests against the layout.
-_TARGETS: Final = 24
-_SWAPS: Final = 8
-# Growth of the weight of an overload that a step fails to reduce.
-_GROWTH: Final = 1.3
-# Penalty for moving one more running pod, as a share of the overload of the node under repair.
-_MOVE_PENALTY: Final = 0.5
+# Admitting nodes that are tried for one pod.
+_TRIES: Final = 8
+# Pods up to which loading the compiled loops does not pay, and the factor by which they get more patience.
+_FEW_PODS: Final = 150
+_COMPILED_PATIENCE: Final = 20
+# Running pods that one repair may move, if any.
+_DISPLACED: Final = 24
 
 
 class Placement:
@@ -51,8 +54,8 @@ class Placement:
     demand, free : float[D, P], float[D, N]
     open : bool[N]
         Nodes that may receive pods.
-    pinned : bool[P]
-        Pods that `repair` leaves alone.
+    pinned, follows : bool[P]
+        Pods that `repair` leaves alone, and pods that need another pod in their domain.
     log : list of (int, int)
         Changed pods with their previous nodes.
     """
@@ -62,7 +65,10 @@ class Placement:
         capacities, rules = capacities_of(problem), rules_by_pod(problem, 1)
         pairs = [(pod, cls.index) for cls in problem.classes for pod in cls.pods]
         self.pods, self.kind = np.array(pairs, dtype=np.int64).T.copy()
-        self.allowed = np.array([_allowed(problem, cls) for cls in problem.classes])
+        ties = [(tie, pods) for tie, pods in affinity_ties(problem) if _is_followed(problem, tie)]
+        tied = {pod for tie, pods in ties for pod in (tie.carriers if isinstance(tie, Affinity) else pods)}
+        self.allowed = np.array([_allowed(problem, cls, tied) for cls in problem.classes])
+        self.follows = np.isin(self.pods, list(tied))
         self.demand = capacities.demand[self.kind].T.astype(float, order="C")
         self.free = np.maximum(capacities.free, 0).astype(float)
         self.origin = np.full(len(pairs), OUT)
@@ -79,15 +85,16 @@ class Placement:
         self._staying: dict[int, Item] = {}
         self._usage = self.demand.copy()
         position = {pod: p for p, (pod, _) in enumerate(pairs)}
+        by_pod = dict(zip(self.pods.tolist(), self._arriving, strict=True))
         if problem.mobility is not None:
-            for v in problem.victims:
-                for p in (position[problem.mobility.successors[pod]] for pod in v.pods):
-                    self.origin[p], self._staying[p] = v.node, item(v.pod)
-                    self._usage[:, p] = capacities.release[v.index]
-        else:
-            for tie, pods in affinity_ties(problem):
-                for pod in pods & position.keys():
-                    self._arriving[position[pod]].join(tie)
+            for pod, v in {pod: each for each in problem.victims for pod in each.pods}.items():
+                p = position[problem.mobility.successors[pod]]
+                self.origin[p], self._usage[:, p] = v.node, capacities.release[v.index]
+                self._staying[p] = by_pod[pod] = item(v.pod)
+        for tie, pods in ties:
+            for pod in pods & by_pod.keys():
+                by_pod[pod].join(tie)
+        self._seed, self._freedom = seed, np.minimum(list(map(freedom_of, self._arriving)), MOVABLE)
         items = [*self._arriving, *self._staying.values()]
         self._layout = Layout(items, [0] * len(self.open), [0.0] * len(self.open), 0, BitField(0, 0, 1))
         self.node, self.capacity = self.origin.copy(), self.free.copy()
@@ -150,7 +157,7 @@ class Placement:
         free, demand = self.free.take(nodes, axis=1), self.demand[:, p]
         overload = self._scale @ np.maximum(demand[:, None] - free, 0)
         ranked = nodes[np.lexsort((usable_capacity_lost(free, demand, remaining), overload))]
-        return any(self.assign({p: node}) for node in self.admitting(p, ranked.tolist(), _SWAPS))
+        return any(self.assign({p: node}) for node in self.admitting(p, ranked.tolist(), _TRIES))
 
     def repair(self, patience: int, deadline: Deadline, *, displace: bool = False) -> bool:
         """Relocate and swap pods until no node is overloaded; give up after `patience` steps without a gain.
@@ -159,56 +166,51 @@ class Placement:
         """
         if self.free.min(initial=0) >= 0:
             return True
-        weights = np.repeat(self._scale[:, None], len(self.open), axis=1)
-        least, idle = np.inf, 0
-        while (overload := self._scale @ np.maximum(-self.free, 0)).any():
-            total, nodes = overload.sum(), np.flatnonzero(overload)
-            least, idle = (total, 0) if total < 0.99 * least else (least, idle + 1)
-            if idle >= patience or deadline.expired:
-                return False
-            node = int(nodes[self.random.integers(len(nodes))])
-            if not self._relieve(node, weights, displace=displace):
-                weights[self.free[:, node] < 0, node] *= _GROWTH
-        return True
+        s, pods = self._arrays, len(self.pods)
+        compiled = load_loops(deadline) if pods > _FEW_PODS else None
+        if compiled is None and deadline.expired:
+            return False
+        run, before = compiled or loops.run, int(s.tally[STEPS])
+        run(s, loops.ASSIGN, self.node, 0, 0, 0)
+        s.free[:], s.open[:] = self.free.T, self.open
+        s.freedom[:pods] = np.where(self.pinned, PINNED, self._freedom)
+        patience = patience * _COMPILED_PATIENCE if compiled else patience // 4
+        repaired = run(s, loops.REPAIR, self.node, 0, patience, _DISPLACED * displace)
+        charge(MOVE + STEP * int(s.tally[STEPS] - before))
+        changed = np.flatnonzero(s.node[:pods] != self.node).tolist()
+        return bool(repaired) and self.assign({p: int(s.node[p]) for p in changed}, check=False)
+
+    @cached_property
+    def _arrays(self) -> Arrays:
+        """The state of the compiled loops, built once the caller has restricted `allowed`."""
+        layout, staying = self._layout, list(self._staying)
+        saved, need = layout.save(), np.hstack((self.demand, self._usage[:, staying]))
+        layout.restore([OUT] * len(saved))
+        s = build_arrays(layout, _table(need), _table(self.free), 1)
+        layout.restore(saved)
+        s.origin[staying], s.original[staying] = self.origin[staying], range(len(self.pods), len(saved))
+        return with_regions(s, self.allowed, np.append(self.kind, self.kind[staying]), self._seed)
 
     def _item(self, p: int, node: int) -> Item:
         return self._staying[p] if node == self.origin[p] else self._arriving[p]
 
-    def _relieve(self, source: int, weights: Floats, *, displace: bool) -> bool:
-        """Draw a pod of a node, and make its best relocation or swap if that lowers the weighted overload."""
-        free, staying = self.free, self.node == self.origin
-        movable = ~self.pinned if displace else ~(self.pinned | staying)
-        here = np.flatnonzero((self.node == source) & movable)
-        if not len(here):
-            return False
-        p = int(here[self.random.integers(len(here))])
-        nodes = np.flatnonzero(self.open & self.allowed[self.kind[p]])
-        nodes, short = nodes[nodes != source], (free[:, source] * self._scale).argmin()
-        appeal = (free[short, nodes] * self._scale[short] + 0.01) * self.random.random(len(nodes)) ** 3
-        nodes = np.array(self.admitting(p, nodes[np.argsort(-appeal)].tolist(), _TARGETS), dtype=np.int64)
-        chosen = np.zeros(len(self.open) + 1, dtype=np.bool_)  # the last entry stands for OUT
-        chosen[nodes] = True
-        others = np.flatnonzero(chosen[self.node] & movable)
-        others = others[self.allowed[self.kind[others], source]]
-        targets = np.concatenate((self.node[others], nodes))
-        shifted = np.repeat(self.demand[:, [p]], len(targets), axis=1)
-        shifted[:, : len(others)] -= self.demand.take(others, axis=1)
-        there, now = free.take(targets, axis=1), weights[:, source] @ np.maximum(-free[:, source], 0)
-        added = np.maximum(shifted - there, 0) - np.maximum(-there, 0)
-        after = (weights.take(targets, axis=1) * added).sum(axis=0)
-        after += weights[:, source] @ np.maximum(-free[:, [source]] - shifted, 0)
-        after[: len(others)] += _MOVE_PENALTY * now * staying[others]
-        better = np.flatnonzero(after < now * (1 - 1e-9))
-        return any(
-            self.assign({p: int(targets[k])} | ({int(others[k]): source} if k < len(others) else {}))
-            for k in better[np.argsort(after[better], kind="stable")[:_SWAPS]]
-        )
+
+def _table(amounts: Floats) -> Ints:
+    return np.array(amounts.T, dtype=np.int64, order="C")
 
 
-def _allowed(problem: Problem, cls: PodClass) -> Bools:
-    """Return the nodes of a class; if pods move, within any domains that satisfy its pod affinity now."""
+def _is_followed(problem: Problem, tie: Tie) -> bool:
+    """Whether to count an affinity. Replicas that attract each other can move one by one within a domain."""
+    if problem.mobility is None or not isinstance(tie, Affinity):
+        return problem.mobility is None
+    cluster, pods = problem.cluster, (cls.pod for cls in problem.classes if cls.pod in tie.carriers)
+    return not any(all(matches_incoming(cluster, t, i) for t in required_affinity(cluster, i)) for i in pods)
+
+
+def _allowed(problem: Problem, cls: PodClass, tied: Collection[int]) -> Bools:
+    """Return the nodes of a class; without a tie, within any domains that satisfy its pod affinity now."""
     cluster, mask = problem.cluster, usable_nodes(problem, cls)
-    terms = () if problem.mobility is None else required_affinity(cluster, cls.pod)
+    terms = () if cls.pod in tied else required_affinity(cluster, cls.pod)
     for term in terms:
         domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)
         if matcher is not None and (matches := problem.state.tally(matcher, domains.bins)).any():

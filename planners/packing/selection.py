@@ -84,9 +84,8 @@ class NodeSelection:
         spreads = np.array([bool(hard_constraints(problem.cluster, c.pod)) for c in problem.classes])
         priority = np.array([c.priority for c in problem.classes])[at.kind] * (at.origin == OUT)
         delay = np.isin(pods, last) * at.size[pods]
-        order = np.lexsort(
-            (-at.size[pods], ~spreads[at.kind[pods]], delay, -priority[pods], at.origin[pods] != OUT)
-        )
+        keys = -at.size[pods], ~spreads[at.kind[pods]], at.follows[pods], delay, -priority[pods]
+        order = np.lexsort((*keys, at.origin[pods] != OUT))
         remaining, rejected = at.demand[:, pods].sum(axis=1), set[int]()
         for p in pods[order].tolist():
             node = at.node[p]
@@ -250,7 +249,10 @@ class NodeSelection:
             pods = np.flatnonzero(np.isin(at.node, closing))
             demand = at.demand[:, pods].sum(axis=1)
             if (
-                all(at.insert(p, demand) for p in pods[np.argsort(-at.size[pods], kind="stable")].tolist())
+                all(
+                    at.insert(p, demand)
+                    for p in pods[np.lexsort((-at.size[pods], at.follows[pods]))].tolist()
+                )
                 and self.cost < before
                 and self._repair(
                     _PATIENCE + len(pods), deadline, displace=displace and self.cost[0] < before[0]

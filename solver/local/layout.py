@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+import numpy as np
+
 from .items import NO_PRIORITY, OUT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ...framework.vocabulary.arrays import Ints
     from .items import Item
 
 
@@ -61,6 +64,13 @@ class Layout:
     def units(self, free: int) -> int:
         """Return the whole units of the scarcest dimension in a free capacity."""
         return (free >> self._offset & self._mask) // self._unit
+
+    def amounts(self, packed: Sequence[int]) -> Ints:
+        """Unpack needs or free capacities; int64[len(packed), D]."""
+        guards = [bit for bit in range(self.guard.bit_length()) if self.guard >> bit & 1]
+        fields = list(zip([0, *(bit + 1 for bit in guards)], guards, strict=False))
+        rows = {each: [(each & (1 << end) - 1) >> start for start, end in fields] for each in set(packed)}
+        return np.array([rows[each] for each in packed], dtype=np.int64).reshape(len(packed), len(fields))
 
     def fits(self, item: Item, node: int) -> bool:
         """Whether an item that is `OUT` can go on a node now."""

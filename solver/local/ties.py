@@ -48,19 +48,19 @@ class Affinity(Tie):
     """Pods that need a matching pod in their domain at the end. All other items of the tie match."""
 
     def __init__(self, domain: list[int], carriers: set[int], matching: Counter[int]) -> None:
-        self._domain, self._carriers, self._matching = domain, carriers, matching
+        self.domain, self.carriers, self.matching = domain, carriers, matching
         self._needing: Counter[int] = Counter()
         self._lacking: set[int] = set()
 
     def admits(self, item: Item, node: int) -> bool:
         """Whether a carrier finds a matching pod."""
-        return item.pod not in self._carriers or self._matching[self._domain[node]] > 0
+        return item.pod not in self.carriers or self.matching[self.domain[node]] > 0
 
     def change(self, item: Item, node: int, by: int) -> None:
         """Count a carrier or a matching pod."""
-        d = self._domain[node]
-        (self._needing if item.pod in self._carriers else self._matching)[d] += by
-        (self._lacking.add if self._needing[d] and not self._matching[d] else self._lacking.discard)(d)
+        d = self.domain[node]
+        (self._needing if item.pod in self.carriers else self.matching)[d] += by
+        (self._lacking.add if self._needing[d] and not self.matching[d] else self._lacking.discard)(d)
 
     def holds(self) -> bool:
         """Whether every carrier has a matching pod."""

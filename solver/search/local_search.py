@@ -13,6 +13,8 @@ from ..bounds.capacities import capacities_of
 from ..bounds.pool_relaxation import node_pools
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic
+from ..kernel.compiler import load_loops
+from ..kernel.refilling import Refilling
 from ..local.building import build_layout
 from ..local.construction import Place, arrange, fill, load, pack
 from ..local.decoding import decode, node_in
@@ -54,7 +56,7 @@ class LocalSearch:
         self._exhausted: Outcome | None = None
         self._packing: tuple[list[int], list[Item], int] | None = None
         self._offered = 0
-        self.started = False
+        self.started = self._refilled = False
         self._filtered: set[int] = set()
         self._decoding_seconds = 0.0
 
@@ -185,9 +187,15 @@ class LocalSearch:
             self._start(until)
         if self._packing is not None:
             self._finish_packing(until)
+        # The first call leaves the time to the exact methods, which may close the gap at once.
+        while not fresh and self._refill(until.fraction(0.6)):
+            descent.run(self._patience, until.fraction(0.1))
+            self._set_floors(until.fraction(0.1), len(self._names))
         descent.run(self._patience, until.fraction(0.6))
         for tier in range(len(self._names)):
             self._set_floors(until.fraction(0.3), tier + 1)
+            if fresh and self._refilled:
+                continue
             if tier in descent.open_tiers() and not (until.expired or descent.stopped):
                 descent.focus(tier, self._patience, until.fraction(0.4))
                 descent.run(self._patience, until.fraction(0.6))
@@ -197,6 +205,7 @@ class LocalSearch:
         descent, layout = self._descent, self._descent.layout
         self._set_floors(Deadline.after(0), len(self._names))
         descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
+        self._refill(until.fraction(0.3))
         if not descent.open_tiers():
             return
         selection = self._ideal(until.fraction(0.5))
@@ -206,6 +215,18 @@ class LocalSearch:
         left = pack(layout, descent.chains, capacities_of(self._problem), selection, self._random, until)
         self._packing = layout.save(), left, sum([item.units for item in left])
         layout.restore(saved)
+
+    def _refill(self, until: Deadline) -> bool:
+        """Run the compiled search, if it is ready in time; return whether it gained."""
+        if not self._descent.open_tiers() or self._descent.stopped:
+            return False
+        loops = load_loops(until)
+        self._refilled |= loops is not None
+        return loops is not None and self._refilling.improve(loops, until)
+
+    @cached_property
+    def _refilling(self) -> Refilling:
+        return Refilling(self._descent, build_layout(self._problem, self._names), self._state.options.seed)
 
     def _finish_packing(self, until: Deadline) -> None:
         """Place the pods that the packing has left over, and descend from it if it becomes the best layout.
@@ -227,7 +248,8 @@ class LocalSearch:
                 self._packing = layout.save(), list(left), first
             descent.make_space(left, self._patience // 2, until.fraction(0.7))
         fill(layout, until)
-        descent.run(self._patience // 2, until.fraction(0.6))
+        if size <= first / 4:
+            descent.run(self._patience // 2, until.fraction(0.6))
         if layout.cost > cost:
             layout.restore(saved)
 
