@@ -41,7 +41,7 @@ _SHARE_OF_SUMS: Final = 0.15
 _SPARE_NODES: Final = 96
 # The least time for a bound or for local search.
 _LEAST_SECONDS: Final = 0.5
-# Seconds per round up to which every expander is compared, whatever the time limit.
+# Seconds per autoscaler order up to which every expander is compared, whatever the time limit.
 _QUICK_TRIAL: Final = 2.0
 
 
@@ -108,8 +108,9 @@ class _Search:
         market.expect_only(problem.cluster.pods[i].key for pods in samples.placeable for i in pods)
         orders = {}
         for expander in EXPANDERS:
+            start = monotonic()
             orders[expander] = self._order(samples, expander)
-            if self._trial_seconds > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * self._until.remaining):
+            if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * self._until.remaining):
                 break
         self._until = self._until.reserving(self._trial_seconds / 2)  # for writing the answer
         found = self._found = Found(min(orders.values(), key=lambda trial: trial.worth), heuristics=orders)
@@ -133,9 +134,11 @@ class _Search:
     def _improve(self, samples: Sample, most: Counts) -> None:
         found, market = self._found, self._market
         self._begin("aggregate relaxation bound")
+        began = monotonic()
         kinds = without_dominated(kinds_of(samples, market, most), samples.sizes)
         sums = Sums(samples, market, kinds, self._budget)
         relaxed = sums.bounds(found.best.placed, self._bound_deadline())
+        bounding_seconds = monotonic() - began
         self._stop_if(interrupted=relaxed.interrupted)
         start = sums.purchase(relaxed, self._least, self._limits)
         self._left_out = {samples.problem.cluster.pods[i].key for i in sums.left_out(relaxed)}
@@ -156,11 +159,11 @@ class _Search:
         if found.bounds == self._values():
             return
         master = self._small_enough(samples, most)
-        if not relaxed.optimal and not self._until.expired:
+        if not relaxed.optimal and self._until.remaining > bounding_seconds:
             until = self._until.reserving(self._trial_seconds).fraction(_SHARE_OF_TRIAL if master else 0.8)
             before, again = (
                 found.bounds,
-                Sums(samples, market, kinds, self._budget).bounds(found.best.placed, until),
+                Sums(samples, market, kinds, self._budget).bounds(found.best.placed, until, exact=True),
             )
             self._set_bounds(again.bounds)
             found.bounds = self._sharper(before, found.bounds)

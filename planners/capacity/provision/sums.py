@@ -13,6 +13,7 @@ affinity and groups are left out, and which offer of a kind is bought.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
@@ -21,13 +22,16 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....framework.rules.groups import group_of
 from ....framework.vocabulary import names
 from ....models import tiers
-from ....solver.backends.lexicographic import solve_lexicographic
+from ....solver.backends.lexicographic import LexicographicResult, solve_lexicographic
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.capacities import capacities_of
-from ....solver.bounds.lp_relaxation import relaxed
+from ....solver.bounds.integer_program import IntegerProgram, Minimum, Row
+from ....solver.bounds.lp_relaxation import linear
 from ....solver.bounds.pool_relaxation import node_pools
+from ....solver.deadline import Deadline
 from ...packing.exclusion import exclusive_classes
 from .master import NODES, PRICE
 
@@ -36,8 +40,6 @@ if TYPE_CHECKING:
 
     from ....encoders.problem import PodClass, Problem
     from ....framework.vocabulary.arrays import Bools, Ints
-    from ....solver.backends.lexicographic import LexicographicResult
-    from ....solver.deadline import Deadline
     from .order import Limits
     from .sample import Sample
     from .trial import Counts, Market
@@ -45,6 +47,8 @@ if TYPE_CHECKING:
 
 # Pairs of a class and a kind of existing node beyond which nodes are gathered by pool.
 _MOST_PAIRS: Final = 4_000
+# Time that the linear bound of the price gets even after the deadline.
+_LP_SECONDS: Final = 3.0
 
 
 @dataclass
@@ -168,6 +172,8 @@ class Sums:
             for each in merged
         ]
         self._demand = [demand[cls.index] for cls in self._classes]
+        groups = (group_of(sample.problem.cluster, cls.pod) for cls in self._classes)
+        self._colocated = [c for c, group in enumerate(groups) if group and group.topology_keys]
         self._kinds = kinds = [
             replace(kind, takes=np.array([sum(kind.takes[c.index] for c in each) for each in merged]))
             for kind in kinds
@@ -239,11 +245,10 @@ class Sums:
                 count = 1 if kind.offers else int(nodes[kind.existing].sum())
                 self.model.add(sum(placed) <= count * self.bought[k])
 
-    def bounds(self, placed: Counts, until: Deadline) -> LexicographicResult:
-        """Bound what is placed, level by level, and the price of placing at least so much.
+    def bounds(self, placed: Counts, until: Deadline, *, exact: bool = False) -> LexicographicResult:
+        """Bound the placed pods of each level, and the price of placing that many.
 
-        A level of which all is placed needs no search. The price has a bound where all levels before it have
-        been found to allow no more.
+        The linear relaxation comes first. CP-SAT follows if the model is small or `exact` is set.
         """
         goals: list[Goal] = []
         for goal, n, most in zip(self.levels, placed, self._market.most, strict=True):
@@ -251,27 +256,66 @@ class Sums:
                 self.model.add(goal.terms.expression() >= n)
             else:
                 goals.append(goal)
-        floor = None if goals else self._relaxed(until)
+        relaxed = self._linear(goals, until)
+        if PRICE in relaxed.bounds and len(self._on) > _MOST_PAIRS and not exact:
+            return relaxed
         found = solve_lexicographic(self.model, [*goals, self.price, self.nodes], self._market.options, until)
-        if floor is not None:
-            found.bounds[PRICE] = max(0, floor, found.bounds.get(PRICE, 0))
+        if PRICE not in found.bounds:  # its solution may buy any number of nodes
+            return replace(relaxed, interrupted=found.interrupted)
+        if PRICE in relaxed.bounds and all(found.bounds[g.name] == relaxed.bounds[g.name] for g in goals):
+            found.bounds[PRICE] = max(found.bounds[PRICE], relaxed.bounds[PRICE])
+            if relaxed.solution and relaxed.value(self.price) < found.value(self.price):
+                found.solution = relaxed.solution
+        return found
+
+    def _linear(self, goals: Sequence[Goal], until: Deadline) -> LexicographicResult:
+        """Solve the linear relaxation level by level, unless all pods fit; its solution is rounded up."""
+        program, found = IntegerProgram.of(linear(rows_of(self.model))), LexicographicResult()
+
+        def cost(goal: Goal) -> Counter[int]:
+            terms, sign = goal.terms, 1 if goal.sense == "min" else -1
+            return Counter(
+                {v.index: sign * c for v, c in zip(terms.variables, terms.coefficients, strict=True)}
+            )
+
+        def cheapest() -> Minimum | None:
+            held = [Row(cost(goal), -found.bounds[goal.name]) for goal in goals]
+            return program.minimise(cost(self.price), held, max(until, Deadline.after(_LP_SECONDS)))
+
+        found.bounds = {goal.name: goal.high for goal in goals}
+        if (least := cheapest()) is None or least.values is None:
+            for k, goal in enumerate(goals):
+                held = [Row(cost(above), -found.bounds[above.name]) for above in goals[:k]]
+                if (most := program.minimise(cost(goal), held, until)) is not None:
+                    found.bounds[goal.name] = min(goal.high, -most.bound)
+            least = cheapest() if goals else None
+        if least is not None:
+            found.bounds[PRICE] = max(least.bound, 0)
+            found.solution = (
+                None if least.values is None else np.ceil(least.values - 1e-6).astype(int).tolist()
+            )
         return found
 
     def bound_price(self, placed: Counts, until: Deadline) -> int:
         """Bound the price of placing at least so many pods of each level."""
         for goal, n in zip(self.levels, placed, strict=True):
             self.model.add(goal.terms.expression() >= n)
-        floor = self._relaxed(until) or 0
+        floor = self._linear((), until).bounds.get(PRICE, 0)
         found = solve_lexicographic(self.model, [self.price], self._market.options, until)
         return max(floor, found.bounds.get(PRICE, 0))
 
     def purchase(self, found: LexicographicResult, least: Counts, limits: Limits) -> Counts:
-        """Return the purchase of a solution, with the nodes of a kind spread evenly over its offers."""
+        """Return the purchase of a solution.
+
+        The nodes of a kind are spread evenly over its offers, unless they take gangs that need one domain.
+        """
         counts = least
         for kind, variable in zip(self._kinds, self.bought, strict=True):
+            choices = [[k] for k in kind.offers] if kind.takes[self._colocated].any() else [kind.offers]
             wanted = 0 if found.solution is None else found.solution[variable.index]
             for _ in range(wanted - sum(least[k] for k in kind.offers)):
-                counts = limits.one_more(kind.offers, counts)
+                more = (limits.one_more(offers, counts) for offers in choices)
+                counts = next((each for each in more if each != counts), counts)
         return counts
 
     def left_out(self, found: LexicographicResult) -> list[int]:
@@ -282,11 +326,3 @@ class Sums:
             sum(solution[v.index] for v in self._placed(c).variables) for c in range(len(self._classes))
         )
         return [i for cls, n in zip(self._classes, counts, strict=True) for i in cls.pods[n:]]
-
-    def _relaxed(self, until: Deadline) -> int | None:
-        """Return the bound of the price by the linear relaxation."""
-        rows = rows_of(self.model)
-        cost = np.zeros(len(rows.low), dtype=np.int64)
-        terms = self.price.terms
-        cost[[variable.index for variable in terms.variables]] = terms.coefficients
-        return relaxed(rows, cost, until.remaining)
