@@ -42,19 +42,19 @@ def load_loops(until: Deadline) -> Loops | None:
     if left < _TO_LOAD and (metered() or not _dispatcher.cache_info().currsize):
         return None
     compiling = metered() or left > _TO_COMPILE
-    if not compiling and _compiler.cache_info().currsize and _compiler().poll() is None:
+    if not compiling and start_compiler.cache_info().currsize and start_compiler().poll() is None:
         return None
     if _load(compiling=compiling):
         run: Loops = _dispatcher()
         return run
     if _dispatcher().stats.cache_path:
         with suppress(OSError):
-            _compiler()
+            start_compiler()
     return None
 
 
 @cache
-def _compiler() -> subprocess.Popen[bytes]:
+def start_compiler() -> subprocess.Popen[bytes]:
     """Start the process that fills the cache. It outlives a short run, for the benefit of the next one."""
     null = subprocess.DEVNULL
     return subprocess.Popen([sys.executable, "-P", "-m", __name__], stdin=null, stdout=null, stderr=null)

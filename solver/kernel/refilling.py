@@ -33,7 +33,7 @@ class Refilling:
     def __init__(self, descent: Descent, empty: Layout, seed: int) -> None:
         self._descent, self._random = descent, np.random.default_rng(seed)
         need = empty.amounts([item.need for item in empty.items])
-        self._s = s = build_arrays(empty, need, empty.amounts(empty.free), len(descent.floors))
+        self.arrays = s = build_arrays(empty, need, empty.amounts(empty.free), len(descent.floors))
         self._size = np.array([item.size for item in empty.items])
         self._costs = s.weight > 0
         self._costs[
@@ -46,7 +46,7 @@ class Refilling:
         layout = self._descent.layout
         saved, cost = layout.save(), layout.cost
         self._follow(run)
-        s, free = self._s, np.flatnonzero(self._s.freedom == FREE)
+        s, free = self.arrays, np.flatnonzero(self.arrays.freedom == FREE)
         items = {k: found for k in range(len(s.cost)) if len(found := free[self._costs[s.group[free], k]])}
         gained, hard = False, sum(s.cost[k] > s.floor[k] for k in items)
         for tier, candidates in items.items():
@@ -70,7 +70,7 @@ class Refilling:
 
     def _follow(self, run: Loops) -> None:
         """Copy the layout. Members of a placed gang may move within its domain."""
-        items, nodes = self._descent.layout.items, len(self._s.free)
+        items, nodes = self._descent.layout.items, len(self.arrays.free)
         regions: dict[tuple[bytes, bytes], int] = {}
         pairs = (
             (i.region.has, i.gang.region.has if i.gang and i.gang.region else i.region.has) for i in items
@@ -78,14 +78,14 @@ class Refilling:
         region = np.array([regions.setdefault(pair, len(regions)) for pair in pairs], dtype=np.int64)
         flags = b"".join(each or bytes(nodes) for pair in regions for each in pair)
         masks = np.logical_and.reduce(np.frombuffer(flags, dtype=np.bool_).reshape(-1, 2, nodes), axis=1)
-        self._s = s = with_regions(self._s, masks, region, int(self._random.integers(2**31)))
+        self.arrays = s = with_regions(self.arrays, masks, region, int(self._random.integers(2**31)))
         s.freedom[:] = list(map(freedom_of, items))
         s.floor[1:] = self._descent.floors
         run(s, ASSIGN, np.array(self._descent.layout.save(), dtype=np.int64), 0, 0, 0)
 
     def _insert(self, run: Loops, items: Ints, tier: int, until: Deadline) -> None:
         """Sweep over the absent items, small ones first; double the patience after a sweep without a gain."""
-        s, patience = self._s, _FIRST_PATIENCE
+        s, patience = self.arrays, _FIRST_PATIENCE
         while patience <= self._patience and s.cost[tier] > s.floor[tier] and not self._descent.stopped:
             absent, before = items[s.node[items] == OUT], s.cost[tier]
             weights = (self._random.random(len(s.kind)) + 0.5) * np.sqrt(1 + s.failures)

@@ -4,7 +4,6 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from resource import RUSAGE_CHILDREN, getrusage
 
 import pytest
 from click.testing import CliRunner
@@ -23,12 +22,12 @@ def run(*arguments: str, **environment: str) -> str:
     return result.stdout
 
 
-def test_help_costs_less_than_the_blink_of_an_eye():
-    """Processor time, which a busy machine does not lengthen as it does the clock's."""
-    before = getrusage(RUSAGE_CHILDREN)
-    subprocess.run([sys.executable, "-m", "kubestow", "--help"], check=True, capture_output=True)
-    after = getrusage(RUSAGE_CHILDREN)
-    assert after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime < 0.4
+def test_help_imports_no_heavy_library():
+    command = [sys.executable, "-X", "importtime", "-m", "kubestow", "--help"]
+    lines = subprocess.run(command, check=True, capture_output=True, text=True).stderr.splitlines()
+    imported = {line.rpartition("|")[2].strip() for line in lines}
+    assert "click" in imported
+    assert not imported & {"numba", "numpy", "ortools", "pydantic"}
 
 
 def test_help_lists_the_commands_and_how_to_complete_them():

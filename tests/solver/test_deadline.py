@@ -172,9 +172,10 @@ def test_no_plan_has_more_points_than_the_bound_that_costs_no_model(seed):
 
 
 def test_seconds_count_what_was_waited_for_before():
-    plans = [solve_round(TIGHT, OPTIONS, waited=1000).plan, solve_greedy_round(TIGHT, waited=1000).plan]
-    plans += solve_both(TIGHT, OPTIONS, waited=1000)
-    assert all(1000 < plan.stats.wall_seconds < 1100 for plan in plans)
+    with use_clock(lambda: 0.0):
+        plans = [solve_round(TIGHT, OPTIONS, waited=1000).plan, solve_greedy_round(TIGHT, waited=1000).plan]
+        plans += solve_both(TIGHT, OPTIONS, waited=1000)
+    assert all(plan.stats.wall_seconds == 1000 for plan in plans)
 
 
 def test_time_that_reading_took_is_not_taken_from_the_limit():

@@ -1,7 +1,7 @@
 """Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders import cluster, group, key, node, pod
 from support.proof import OPTIONS
 from support.purchase_rounds import best_worth, tiny_purchase
 from support.sweeps import few_or_all
@@ -14,6 +14,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import MILLION
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
+from kubestow.planners.capacity.provision import sums as sums_module
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.order import Limits
 from kubestow.planners.capacity.provision.packing import pack
@@ -21,6 +22,7 @@ from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.sums import Sums, kinds_of
 from kubestow.planners.capacity.provision.trial import Market
+from kubestow.solver.backends.lexicographic import LexicographicResult
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.replay import replay
 
@@ -327,3 +329,30 @@ def test_a_pod_makes_way_for_one_that_no_offer_takes():
 
 def test_pods_that_the_relaxation_leaves_out_come_last():
     assert len(packed([pod("big").req(cpu="2"), ONE.times(2)], 1, 1, last={"default/big"})) == 2
+
+
+def relaxation(snapshot, catalogue):
+    market = Market(snapshot, catalogue, OPTIONS, changed_by)
+    samples, none = sample(market), (0,) * len(catalogue.offers)
+    sums = Sums(samples, market, kinds_of(samples, market, (100,) * len(none)), None)
+    found = sums.bounds((0,) * len(market.levels), Deadline.after(600))
+    return found.bounds, sums.purchase(found, none, Limits(catalogue, None))
+
+
+def test_the_linear_relaxation_starts_the_purchase_if_cp_sat_times_out(monkeypatch):
+    stalled = LexicographicResult({"scheduled[priority=0]": 9}, solution=[100] * 9)
+    monkeypatch.setattr(sums_module, "solve_lexicographic", lambda *_: stalled)
+    bounds, purchase = relaxation(cluster(ONE.times(9)), groups(SMALL))
+    assert (bounds, purchase) == ({"scheduled[priority=0]": 9, "price": 4.5 * MILLION}, (5,))
+
+
+def test_the_linear_relaxation_bounds_each_level_if_not_all_pods_fit(monkeypatch):
+    monkeypatch.setattr(sums_module, "solve_lexicographic", lambda *_: LexicographicResult())
+    pods = ONE.named("high").priority(5).times(150), ONE.times(150)
+    bounds, purchase = relaxation(cluster(*pods), groups(SMALL))
+    assert (list(bounds.values()), purchase) == ([150, 50, 100 * MILLION], (100,))
+
+
+def test_nodes_for_a_gang_start_in_one_zone():
+    gang = group("g", key("zone"), gang=3), ONE.req(cpu="2").member("g").times(3)
+    assert relaxation(cluster(*gang), groups(ZONES))[1] == (3, 0, 0)

@@ -78,6 +78,25 @@ def test_the_bound_counts_anti_affinity():
     assert search(loaded(*"111", template=apart)) == (0, 0, 0)
 
 
+@pytest.mark.parametrize("skew, free", [(1, 2), (2, 4)])
+def test_the_bound_counts_hostname_spread(skew, free):
+    web = pod("p").label(app="x").spread("hostname", select={"app": "x"}, max_skew=skew)
+    found = search(loaded(*"1111", "", "", template=web))
+    assert (found[0], found[2]) == (free, free)
+
+
+def test_pods_follow_their_affinity_target_to_its_new_node():
+    fixed = pod("fixed").req(cpu="1").on("n0")
+    cache = pod("cache").label(app="cache").owned().req(cpu="1").on("n1")
+    web = pod("web").owned().req(cpu="2").affinity("hostname", {"app": "cache"}).on("n1")
+    assert search(cluster(node("n0"), node("n1"), fixed, cache, web)) == (1, 2, 1)
+
+
+def test_many_pods_are_packed_exactly_by_the_compiled_repair():
+    free, _, bound = search(loaded(*["32", "41", "311", "221"] * 20))
+    assert free == bound == 40
+
+
 @pytest.mark.parametrize("seed", range(few_or_all(20, 600)))
 def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
     most, waiting = 99 if seed % 3 else 1, seed % 2 == 0
