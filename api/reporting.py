@@ -19,9 +19,9 @@ from ..reports.html.reading import INSTALL, WANTED, Document, Planned, Rounds, S
 from ..reports.html.timeline import timelines
 from ..reports.html.whys import read_whys
 from ..reports.images import save
+from ..reports.reopen import reopen
 from ..reports.study_figures import figure_of, images_of
 from ..reports.study_statistics import statistics_csv, statistics_latex, statistics_markdown
-from ..solver.plans.reopen import reopen
 from ..solver.plans.replay import ReplayFailure
 from ..studies.folder import MANIFEST
 from ..studies.report import report_of

@@ -73,7 +73,7 @@ def solve(
         weighted(cluster_from(instance), weight_by),
     )
     if export_model is not None:
-        from ..solver.model.export import exported, require_format
+        from ..planners.model_export import exported, require_format
 
         require_format(str(export_model))
         require_writable(str(export_model))

@@ -21,7 +21,7 @@ from ...simulation.agenda import LATE
 from ...simulation.groups import Groups
 from ...solver.api import solve_round
 from ...solver.options import SolveOptions
-from ...solver.plans.making_room import room_of
+from .awaited_victims import room_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     from ...framework.queue.queued_pod import QueuedPod
     from ...models.kubernetes.pod import Pod
     from ...simulation.effects import Effects
-    from ...solver.plans.making_room import Room
     from ...solver.plans.outcome import SolvedRound
+    from .awaited_victims import Room
 
 
 class OptimalScheduler:

@@ -10,7 +10,7 @@ from support.paths import DATA
 
 from kubestow.cli import main
 from kubestow.reports.document import as_yaml
-from kubestow.solver.plans.reopen import reopen
+from kubestow.reports.reopen import reopen
 
 
 def invoke(*arguments, text=None, code=0):

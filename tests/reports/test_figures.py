@@ -12,8 +12,8 @@ from kubestow.reports.figures import draw, gaps, progress, tiers, timeline, util
 from kubestow.reports.html.answers import search_progress
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import SERIES, Timeline
+from kubestow.reports.reopen import reopen
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.plans.reopen import reopen
 
 SNAPSHOT = cluster(node("a", cpu="2"), node("b", cpu="4"), pod("p").req(cpu="3"))
 PLAN = solve_greedy(SNAPSHOT)

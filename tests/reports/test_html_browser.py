@@ -19,8 +19,8 @@ from kubestow.planners.comparison.upgrade import upgrade
 from kubestow.reports.html.page import changes_page, round_page, simulation_page, study_page
 from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
+from kubestow.reports.reopen import reopen
 from kubestow.solver.api import SolveOptions, solve_greedy
-from kubestow.solver.plans.reopen import reopen
 
 from .test_timeline import STORY, log, run, simulated
 

@@ -27,8 +27,8 @@ from kubestow.reports.html.cluster import BEFORE, cluster_data, cluster_of_plans
 from kubestow.reports.html.page import round_page, study_page
 from kubestow.reports.html.reading import Rounds, read_document
 from kubestow.reports.html.rules import budget_rows, groups_and_devices, spread_rows
+from kubestow.reports.reopen import reopen
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.plans.reopen import reopen
 from kubestow.solver.plans.replay import ReplayFailure
 
 

@@ -12,8 +12,8 @@ from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.planners.comparison.compare import compare
 from kubestow.reports.html.page import round_page
 from kubestow.reports.html.reading import Rounds
+from kubestow.reports.reopen import reopen
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.plans.reopen import reopen
 
 from .paths import ROOT
 

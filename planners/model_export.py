@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...encoders.build import build_problem
-from ...encoders.linear import HIGHEST, LOWEST
-from ...models.errors import KubestowError
-from ..bounds.lp_relaxation import linear, linear_origins
-from .round_model import RoundModel
+from ..encoders.build import build_problem
+from ..encoders.linear import HIGHEST, LOWEST
+from ..models.errors import KubestowError
+from ..solver.bounds.lp_relaxation import linear, linear_origins
+from ..solver.model.round_model import RoundModel
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ..options import SolveOptions
-    from ..plans.outcome import SolvedRound
+    from ..solver.options import SolveOptions
+    from ..solver.plans.outcome import SolvedRound
 
 
 def require_format(path: str) -> None:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...models.progress import ProgressListener, unwatched
-from ...models.tiers import PREFERENCES
-from .device_allocations import chosen_devices
-from .outcome import SolvedRound
-from .replay import moves_of, outcome_of, replay
+from ..models.progress import ProgressListener, unwatched
+from ..models.tiers import PREFERENCES
+from ..solver.plans.device_allocations import chosen_devices
+from ..solver.plans.outcome import SolvedRound
+from ..solver.plans.replay import moves_of, outcome_of, replay
 
 if TYPE_CHECKING:
-    from ...framework.index.cluster import Cluster
-    from ...models.plan import Plan
+    from ..framework.index.cluster import Cluster
+    from ..models.plan import Plan
 
 
 def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = unwatched) -> SolvedRound:

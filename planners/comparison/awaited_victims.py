@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
-from .nominations import derive_nominations
+from ...solver.plans.nominations import derive_nominations
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
-    from .outcome import SolvedRound
+    from ...solver.plans.outcome import SolvedRound
 
 
 @dataclass(frozen=True, slots=True)
