@@ -16,14 +16,12 @@ if TYPE_CHECKING:
 
 
 def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = unwatched) -> SolvedRound:
-    """Replay a plan on the cluster that it was made for; who is nominated for whom stands in the plan alone.
-
-    `watch` hears of the steps replayed.
+    """Replay a plan on its cluster, taking the nominations from the plan.
 
     Raises
     ------
     ReplayFailure
-        Where the plan does not hold on this cluster: it was made for another one, or has been changed.
+        If the plan is not valid on this cluster: it was made for another one, or has been changed.
     """
     last = plan.tiers[-1].name if plan.tiers else ""
     prefer = last if last in PREFERENCES else "none"

@@ -1,12 +1,11 @@
 """The solver's interface: from a snapshot to a verified plan.
 
-The time limit is for all that is done here: the index, greedy's run, the search, and putting the plan in
-words and replaying it. Greedy's run is never cut short, since no plan could be called no worse than greedy's
-without it; nor are words and replay, for which time is kept back. Source: docs/model.md, "How the time is
-spent".
+The time limit covers indexing, the greedy baseline, the search, and building and replaying the plan. The
+baseline always finishes, since the plan must be no worse than it. So do building and replay, for which time
+is reserved. See docs/model.md.
 
-Ctrl-C ends a search with its best plan. Before greedy is done there is none, and it is raised; afterwards
-there is always one, and it is put in words and replayed first. A second Ctrl-C does not wait for that.
+Ctrl-C ends a search with its best plan, which is still built and replayed. Before the baseline finishes there
+is no plan, so the interrupt is raised. A second Ctrl-C is raised immediately.
 """
 
 from __future__ import annotations
@@ -65,22 +64,21 @@ def solve(
     snapshot : Snapshot
     options : SolveOptions, optional
     progress : callable, optional
-        Hears of the tiers while they are searched.
+        Called with each tier's incumbent and bound during search.
     watch : ProgressListener
-        Hears of what comes before and after: pods indexed, pods that greedy has tried, steps replayed.
+        Receives the progress of indexing, the baseline and the replay.
 
     Returns
     -------
     Plan
-        Replayed and never worse than greedy's. `stats.interrupted` is true where Ctrl-C ended the search
-        early.
+        Replayed and never worse than greedy's. `stats.interrupted` is true if Ctrl-C ended the search.
 
     Raises
     ------
     KubestowError
-        Where the round needs what this release does not support; a round is never solved in part.
+        If the round needs an unsupported feature; a round is never solved in part.
     BoundContradiction
-        Where a bound and a plan contradict each other (a bug).
+        If a bound and a plan contradict each other (a bug).
     """
     return solve_round(snapshot, options or SolveOptions(), progress, watch=watch).plan
 
@@ -103,12 +101,12 @@ def solve_round(
     waited : float
         The seconds that it took to read it; they are in `stats.wall_seconds`, not in the time limit.
     known : Outcome, optional
-        An admissible plan to begin with, where it is better than greedy's.
+        An admissible starting plan, used if it is better than greedy's.
     after : SolvedRound, optional
-        A round that this one follows, and from which it differs little (`solver.warm`). Where everything is
-        proven the tiers are what they are without it; of several plans that attain them it may be another.
+        A similar earlier round to warm-start from (`solver.warm`). It does not change proven tier values, but
+        may change which optimal plan is returned.
     like : Cluster, optional
-        A cluster that has most pods in common with this one: what is known of them is used again.
+        A cluster with mostly the same pods, whose indexed pod data is reused.
     """
     return _Round(snapshot, options, watch, waited, after, like).optimal(progress, known)
 
@@ -146,14 +144,14 @@ def _with_unmet(solved: SolvedRound) -> Plan:
 
 
 def load_solver() -> None:
-    """Load what a search needs (OR-tools among it), so that processes that start as copies need not."""
+    """Import the search and OR-Tools, so that forked processes inherit them."""
     from .decomposition import search  # noqa: F401
 
 
-#: The phase in which a plan is put in words, before it is replayed.
+#: The phase that builds the plan document, before the replay.
 WORDS: Final = "building the plan: pods"
 
-# The most of the time limit that is kept back for words and replay.
+# The largest share of the time limit that is reserved for building and replaying the plan.
 _MOST_RESERVED: Final = 0.5
 
 # The most of the time limit that is reserved for the final passes, and the seconds that they always get.
@@ -280,7 +278,7 @@ class _Round:
         return replace(found, interrupted=found.interrupted or interrupted)
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
-        """Search until it is time to put the best plan in words."""
+        """Search until only the time reserved for building the plan is left."""
         cluster, candidate = self._cluster, self._greedy
         if known is not None and (
             valuate(cluster, known, self._options.prefer).costs < self._greedy_value.costs
@@ -312,11 +310,11 @@ class _Round:
         return round_unsearched(cluster, candidate, self._options.prefer, interrupted=self._interrupted)
 
     def _warm_start(self) -> WarmStart:
-        """Return what the round before leaves for this one."""
+        """Return the warm start from the previous round."""
         return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
     def _search_limit(self) -> float:
-        """Return the seconds from the start after which the best plan is put in words."""
+        """Return the seconds from the start at which the search must end."""
         limit = self._options.time_limit
         if metered():
             return (1 - _POLISH_SHARE) * limit
@@ -326,9 +324,9 @@ class _Round:
         return limit - self._reserved - min(_POLISH_SHARE * limit, self._reserved + self._spent.clock)
 
     def _reserve(self) -> float:
-        """Estimate the seconds that it takes to put a plan in words and to replay it.
+        """Estimate the seconds needed to build and replay a plan.
 
-        They are those that greedy's plan took, where it was.
+        The time measured for greedy's plan is used if there is one.
         """
         if self._finishing is not None:
             return self._finishing
@@ -343,7 +341,7 @@ class _Round:
         stats: Stats,
         start: float,
     ) -> SolvedRound:
-        """Put an outcome in words and replay it; Ctrl-C has to wait for that, unless it comes twice."""
+        """Build and replay an outcome's plan, deferring the first Ctrl-C."""
         begin = monotonic()
 
         def finish() -> tuple[Plan, Outcome, State]:
@@ -374,12 +372,11 @@ class _Round:
 def _bounds_of_greedy(
     bounds: Mapping[str, tuple[int, bool]], ours: ObjectiveVector, theirs: ObjectiveVector
 ) -> dict[str, tuple[int, bool]]:
-    """Bounds where greedy's outcome, which is no admissible plan, beats every admissible plan found.
+    """Return the bounds for an inadmissible greedy outcome that beats every admissible plan found.
 
-    Down to the tier where the two differ the bounds stay. If our value was proven there, no admissible plan
-    reaches greedy's: greedy's outcome alone attains its value, and is the best of all. Otherwise the bounds
-    only have to admit it: each holds for every plan that is at least as good as ours in the tiers above, and
-    greedy's values there are.
+    The bounds are kept down to the first tier in which the two differ. If our value was proven there, no
+    admissible plan reaches greedy's, so greedy's outcome is optimal. Otherwise the bounds only have to admit
+    it: each is valid for every plan that is at least as good as ours in the higher tiers, as greedy's is.
     """
     merged: dict[str, tuple[int, bool]] = {}
     differs = alone = False

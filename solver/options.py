@@ -37,7 +37,7 @@ class SolveOptions:
     prefer : str
         Last tier: none, scores, pack or spread.
     engine : str
-        Where independent components are solved: `local` processes or `dask`.
+        The engine that solves independent components: `local` processes or `dask`.
     tiers : int or None
         The number of leading tiers to optimise; None for all. The rest get the plan's values and trivial
         bounds.

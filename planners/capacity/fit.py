@@ -1,9 +1,8 @@
 """How many copies of a pod, or of a gang, fit into a cluster: the most by proof, and greedy's number.
 
-The copies are a level of their own in one round with all that stands and waits (`models.inputs.template`);
-the most
-that fit is the value of that level's first tier. The round has more copies than fit, so the tier is not bound
-by their number: while all are placed, twice as many are tried. Source: docs/fit.md.
+The copies form their own level in one round with all running and pending pods (`models.inputs.template`). The
+maximum that fit is the value of that level's first tier. The round must have more copies than fit, so their
+number is doubled while all are placed. See docs/fit.md.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ if TYPE_CHECKING:
 #: Copies of the first try.
 FIRST: Final = 16
 
-#: Pods of copies beyond which no more are tried: what a cluster of Kubernetes is made for.
+#: The most pods of copies that are tried: the supported size of a Kubernetes cluster.
 MOST_PODS: Final = 150_000
 
 # The share of the time in which pods of gangs are counted at first: a bound that allows for part of one more
@@ -51,7 +50,7 @@ _INSTANT: Final = 1e-6
 
 @dataclass(frozen=True, kw_only=True)
 class FitOptions:
-    """What is asked.
+    """A fit request.
 
     Attributes
     ----------
@@ -78,7 +77,7 @@ def fit(
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Fit:
-    """Find the most copies of a template that fit beside all that a snapshot holds.
+    """Find the most copies of a template that fit in addition to a snapshot's pods.
 
     Parameters
     ----------
@@ -90,7 +89,7 @@ def fit(
     Raises
     ------
     KubestowError
-        Where the round needs what this release does not support.
+        If the round needs an unsupported feature.
     """
     start = monotonic()
     deadline = Deadline(start + search.time_limit)
@@ -160,7 +159,7 @@ def _beyond_greedy(
     watch: ProgressListener,
     deadline: Deadline,
 ) -> int:
-    """Return a number of copies that greedy does not place all, the limit, or what time permits."""
+    """Return a number of copies that greedy cannot place in full, unless the limit or time ends first."""
     number = min(limit, FIRST)
     while number < limit:
         began = monotonic()
@@ -203,9 +202,9 @@ def _fitting(
 
 
 def _bound(plan: Plan, template: Template) -> int | None:
-    """Return the most copies that any plan as good for the levels above places; None where that is open.
+    """Return an upper bound on the copies, with the higher levels fixed; None if unknown.
 
-    Where the copies are no level of the round, none of them is in the queue: a gate, say, keeps them out.
+    If the copies form no level of the round, none of them is queued, for example because of a gate.
     """
     if tiers.scheduled(template.level) not in {tier.name for tier in plan.tiers}:
         return 0

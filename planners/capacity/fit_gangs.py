@@ -1,10 +1,10 @@
 """Gangs of copies, counted as plain pods first.
 
-Where no pod is evicted and a gang may be spread over all nodes, no filter asks whose members pods are: the m
-members of a gang are like m plain pods of the template. Every plan of the round with gangs is one of the
-round with plain pods in their place, so what bounds these bounds the members; and of a plan with p plain pods
-one with p // m gangs is made, if it replays. Plain pods are one class of the model, and every gang is one of
-its own: so more is found, and sooner. Source: docs/fit.md.
+If no pod is evicted and a gang may span all nodes, no filter depends on gang membership: a gang's m members
+are equivalent to m plain pods of the template. Every plan with gangs is also a plan with plain pods, so a
+bound on plain pods bounds the members. A plan with p plain pods yields one with p // m gangs, if it replays.
+Plain pods form one class of the model, whereas each gang forms its own, so the search is faster. See
+docs/fit.md.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class PlainPods:
     known: Outcome | None
 
     def bounds(self, plan: Plan, template: Template) -> int | None:
-        """Return the most gangs of any plan that is as good in the levels above; None where that is open."""
+        """Return an upper bound on the gangs, with the higher levels fixed; None if unknown."""
         name = tiers.scheduled(template.level)
         for ours, theirs in zip(self.plan.tiers, plan.tiers, strict=False):
             if ours.name == name:
@@ -85,7 +85,7 @@ def plain_pods_first(
 def _with_gangs(
     solved: SolvedRound, around: Round, template: Template, gangs: Round, search: SolveOptions
 ) -> Outcome | None:
-    """Make whole gangs of the copies that were placed first; None where that is no plan."""
+    """Form whole gangs from the copies placed first; None if the result is not a valid plan."""
     cluster = build_cluster(replace(gangs.snapshot, limits=search.limits))
     members = iter([key for copy in gangs.copies for key in copy])
     pods = solved.cluster.pods

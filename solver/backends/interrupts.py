@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Seconds after which a Ctrl-C is heard at the latest.
+# The longest delay, in seconds, before a Ctrl-C is handled.
 LOOK_UP = 0.1
 
 
@@ -24,9 +24,9 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     Parameters
     ----------
     work : callable
-        Must return soon after `stop` was called; what it raises is raised here.
+        Must return soon after `stop` is called. Its exceptions propagate.
     stop : callable
-        Called at every Ctrl-C; what it raises is raised here, and leaves the work alone.
+        Called at every Ctrl-C. Its exceptions propagate and leave the work running.
     """
     found: list[T] = []
     failed: list[BaseException] = []
@@ -40,8 +40,8 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
         finally:
             done.release()
 
-    # A bare thread and a bare lock: what `threading` offers takes locks of its own in Python code, and an
-    # interrupt in there leaves them taken or, in `join`, takes a running thread for finished (Python 3.11).
+    # Use a low-level thread and lock: `threading` takes its own locks in Python code, and an interrupt there
+    # leaves them held or, in `join`, marks a running thread as finished (Python 3.11).
     interrupted = False
     done.acquire()
     _thread.start_new_thread(copy_context().run, (target,))

@@ -23,7 +23,7 @@ _SINGLE_WORKER_SHARE: Final = 0.25
 
 @dataclass
 class LexicographicResult:
-    """The best solution found, and what is proven about it.
+    """The best solution found, and its bounds.
 
     Attributes
     ----------

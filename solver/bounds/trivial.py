@@ -1,6 +1,6 @@
-"""Bounds that hold of every plan of a round and cost nothing: what waits, and no cost.
+"""Bounds that need no model: all pending pods are placed, at no cost.
 
-They are what can be told of a round whose time was up before it had a model.
+They are reported if the time limit expires before a model is built.
 """
 
 from __future__ import annotations

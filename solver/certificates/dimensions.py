@@ -1,4 +1,4 @@
-"""What nodes have a countable amount of: resources, pod slots, host ports, volumes and devices.
+"""Countable node capacities: resources, pod slots, host ports, volumes and devices.
 
 Demands are never overstated, and neither free capacity nor releases are understated.
 """
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class Dimension(NamedTuple):
-    """`free` by node; `amount` by pod is a pending pod's demand, or what a victim releases."""
+    """`free` by node; `amount` by pod is a pending pod's demand, or the amount a victim releases."""
 
     name: str
     free: Ints

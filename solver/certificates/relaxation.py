@@ -43,7 +43,7 @@ class Kind:
 
     @property
     def pod(self) -> int:
-        """A member that stands for all."""
+        """A representative member."""
         return self.pods[0]
 
 

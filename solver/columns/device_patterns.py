@@ -38,7 +38,7 @@ def maximal_patterns(units: int, demand: Mapping[int, int]) -> Iterator[Pattern]
     rest = [sum(size * demand[size] for size in sizes[k:]) for k in range(len(sizes) + 1)]
 
     def extended(k: int, left: int, least: int, chosen: Pattern) -> Iterator[Pattern]:
-        """Yield what sizes from the k-th on add; `least` is the smallest size that was not taken in full."""
+        """Yield the completions from size k on; `least` is the smallest size not taken in full."""
         if left - rest[k] >= least:
             return  # not maximal: another share of an earlier size would always fit
         if k == len(sizes):

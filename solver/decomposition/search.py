@@ -55,8 +55,8 @@ if TYPE_CHECKING:
     from ..options import Progress, ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
 
-# Pairs of a class and a node below which a part is not worth a search of its own, and the most parts that are
-# searched apart.
+# The fewest (class, node) pairs for which a component gets its own search, and the most components that are
+# searched separately.
 LEAST = 200
 MOST = 32
 

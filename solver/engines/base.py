@@ -37,6 +37,6 @@ class Engine(Protocol):
     ) -> Iterator[tuple[int, Any]]:
         """Yield each piece's number and result, in the order in which they are done.
 
-        A piece is taken from the iterable when there is a slot for it. After Ctrl-C no further piece is
-        taken; running pieces are notified and return what they have, if anything.
+        A piece is taken from the iterable when a slot is free. After Ctrl-C no further piece is taken;
+        running pieces are notified and return their partial results, if any.
         """

@@ -45,7 +45,7 @@ def require_dask(address: str | None) -> Any:
 
 
 async def _identity(distributed: Any, address: str) -> Mapping[str, Any]:
-    """Ask a server what it is; a Dask client would wait for ever for one that does not answer."""
+    """Query a server's identity; a Dask client would wait forever for an unresponsive one."""
     arguments = distributed.Security().get_connection_args("client")
     server = distributed.rpc(address, timeout=PATIENCE, connection_args=arguments)
     try:

@@ -66,8 +66,7 @@ class Here:
 class Processes:
     """Each piece in a process of its own.
 
-    On Linux a process starts as a copy of this one and shares what is in memory; elsewhere `shared` is
-    pickled for it.
+    On Linux a process is forked and shares memory; elsewhere `shared` is pickled.
     """
 
     def __init__(self, slots: int) -> None:

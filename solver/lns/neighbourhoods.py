@@ -8,7 +8,7 @@
     group      one or two whole domains, for a pod group
 
 Operators are drawn in proportion to their improvements per second. Each adapts the number of nodes it frees
-to what can be searched through within `sub_limit`.
+so that the submodel can be solved within `sub_limit`.
 """
 
 from __future__ import annotations

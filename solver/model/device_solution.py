@@ -164,8 +164,8 @@ class _Stock:
     def _request(self, left: dict[_Key, int], value: Any, r: int) -> list[Pick]:
         """Give one pod the devices of a request, from the first alternative that still has pods to serve.
 
-        Shares of a device lie in one row, one for a pod at most where a request may not have two: every
-        k-th, with k pods left, are different ones.
+        A device's shares are consecutive. If a request may not use a device twice, the device has at most one
+        share per pod, so with k pods left every k-th share is on a different device.
         """
         key = next(k for k, n in left.items() if k[0] == value and k[1] == r and n > 0)
         left[key] -= 1

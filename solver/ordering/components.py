@@ -1,10 +1,9 @@
 """Order-sensitive components: classes and victims whose filters depend on each other's presence.
 
-A pod whose filters do not look at other pods' labels, and that no such filter counts, may be bound after all
-others; a victim that no such filter counts may leave before all others: neither changes whether an order
-exists. What remains falls into components that never look at each other, so that an order can be sought for
-each, and a cut for a missing order involves few variables. Each family states its relations
-(`encoders.family.Family.order_sensitive`).
+A pod whose filters ignore other pods' labels, and that no label-based filter counts, may be bound last; a
+victim that no such filter counts may leave first. Neither affects whether an order exists. The rest splits
+into independent components, so each can be ordered separately and a no-good cut involves few variables. Each
+family declares its relations (`encoders.family.Family.order_sensitive`).
 
 Source: kube-scheduler 1.34.1: only PodTopologySpread and InterPodAffinity read other pods' labels; volumes
 and devices have rules of their own.
@@ -46,7 +45,7 @@ class Relations:
         return cls.index in self._carriers
 
     def supports(self, victim: VictimClass) -> bool:
-        """Whether a pod may need the victim, or what it holds, until the victim leaves."""
+        """Whether a pod may depend on the victim, or on its resources, until the victim leaves."""
         return victim.index in self._supporting
 
     def _relate(self, relation: Relation) -> None:

@@ -74,7 +74,7 @@ def sides_of(problem: Problem) -> Sides:
 def suits(problem: Problem) -> bool:
     """Whether nine tenths of the pods need no group or claim, and may preempt every victim.
 
-    The packing ignores what else the other pods need, and local search repairs it.
+    The packing ignores the other pods' remaining constraints; local search repairs it.
     """
     if problem.mobility is not None or problem.optional or not problem.fits_in_64_bits:
         return False

@@ -38,7 +38,7 @@ def apply_moves(
 def devices_for(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> Mapping[str, Allocation]:
-    """Return what a pod brings along: the chosen devices of its claims, else the allocator's own."""
+    """Return a pod's allocations: the devices chosen for its claims, else the allocator's."""
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return NO_ALLOCATIONS

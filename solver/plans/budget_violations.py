@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 # Changes to the tiers, from the first on.
 Price = tuple[int, ...]
 
-# Victims that no rule tells apart: the exceeded budgets that they draw on, and what one costs.
+# The key of equivalent victims: the exceeded budgets that cover them, and the cost of one.
 VictimKind = tuple[tuple[int, ...], Price]
 
 
@@ -44,10 +44,10 @@ class Charge:
 def violating_victims(
     charges: Sequence[Charge], allowed: Sequence[int], most: int | None = None
 ) -> frozenset[int] | None:
-    """Choose the violating set; None where the guards, or the limit on violations, admit no set at all.
+    """Choose the violating set; None if the guards or the limit on violations admit none.
 
-    Exact: budgets that no victim ties to each other are looked at apart; victims of one kind are counted, and
-    the counts searched depth first, the cheapest kind first, cutting what gets no better than the best set.
+    The search is exact. Budgets that share no victim are solved separately. Equivalent victims are counted,
+    and the counts are searched by depth-first branch and bound, cheapest kind first.
 
     Parameters
     ----------
@@ -72,7 +72,7 @@ def violating_victims(
             prices[c.pod] = c.price
     chosen = _choose(_apart(over, kinds), kinds)
     if chosen is not None and most is not None and len(chosen) > most:
-        # fewer in all may cost more at a higher level: what the limit ties is looked at together
+        # Fewer violations in total may cost more at a higher level, so the limit couples the budgets.
         chosen = _choose([over], kinds, most)
     if chosen is None:
         return None
@@ -87,7 +87,7 @@ def violating_victims(
 def _choose(
     needs: Iterable[dict[int, int]], kinds: Mapping[VictimKind, list[int]], most: int | None = None
 ) -> list[int] | None:
-    """Choose for each set of exceeded budgets who violates; None where that cannot be."""
+    """Choose the violating victims for each set of exceeded budgets; None if infeasible."""
     chosen: list[int] = []
     for need in needs:
         mine = sorted((k for k in kinds if k[0][0] in need), key=lambda k: (k[1], -len(k[0]), k[0]))

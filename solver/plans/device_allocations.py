@@ -62,7 +62,7 @@ def written(allocations: Mapping[str, Allocation]) -> tuple[dict[str, Any], ...]
 def faults_of_devices(
     cluster: Cluster, end: State, chosen: Mapping[str, Allocation], homes: Mapping[str, int]
 ) -> Iterator[str]:
-    """Yield what is wrong with the allocations of a round in the state in which it ends.
+    """Yield the errors in a round's allocations, checked in its final state.
 
     `homes` are the nodes of the pods that brought them: claim -> node.
     """
@@ -81,7 +81,7 @@ def faults_of_devices(
 
 
 def _asked(cluster: Cluster, end: State, key: str, node: int) -> DeviceClaim | None:
-    """Return what a claim asks for on the node of the pod that brought it; None where there is none."""
+    """Return a claim's requests on the node of the pod that allocated it, or None."""
     index = device_index(cluster)
     assert index is not None
     if key in index.claims:

@@ -31,7 +31,7 @@ class DeviceSeats(NamedTuple):
 
 
 def seat_devices(cluster: Cluster, state: State, of_node: Sequence[str | None]) -> DeviceSeats:
-    """Return where the devices of a cluster are, and which pods hold them.
+    """Return the location of each device, and the pods that hold it.
 
     Parameters
     ----------

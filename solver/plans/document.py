@@ -51,7 +51,7 @@ def build_plan(
     Parameters
     ----------
     bounds : mapping or None
-        Tier -> (bound, proven); None where nothing was proven (greedy).
+        Tier -> (bound, proven); None for the greedy baseline, which proves nothing.
     """
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     tiers = tuple(
@@ -126,7 +126,7 @@ def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
 
 
 def limits_of(cluster: Cluster) -> Limits | None:
-    """Write the limits on evictions; None where there are none."""
+    """Return the eviction limits for the plan document, or None if there are none."""
     return cluster.snapshot.limits.words()
 
 
@@ -160,7 +160,7 @@ def _left_out(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unschedul
 
 
 def left_out(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, Hashable]]:
-    """Yield each pod that an outcome leaves out, and its kind: those of one kind hear the same reason.
+    """Yield each unscheduled pod and its kind; pods of one kind get the same reason.
 
     A pod that waits for its nominated node gets a message of its own.
     """

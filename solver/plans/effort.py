@@ -68,7 +68,7 @@ class Spent(NamedTuple):
         return cls(monotonic(), time.thread_time())
 
     def since(self) -> Spent:
-        """Return what was spent since these were read."""
+        """Return the time spent since this reading."""
         now = Spent.now()
         return Spent(now.clock - self.clock, now.processor - self.processor)
 
@@ -79,21 +79,19 @@ class Spent(NamedTuple):
 
 
 def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Spent) -> float:
-    """Estimate the seconds on the clock that words and replay of a plan will take.
+    """Estimate the wall time, in seconds, of building and replaying a plan.
 
     Parameters
     ----------
     outcome : Outcome
         Greedy's, whose steps are rehearsed; the plan may place all pods instead.
     greedy : Spent
-        What greedy's run took.
+        The time that the greedy baseline took.
     """
     moves = outcome.moves
-    # What is looked up for the first time is not there for every step: from cold, words and replay of 2,115
-    # pods with devices were told to take 5.9 s; they took 1.05.
+    # Cold caches slow only the first steps, so timing them would inflate the estimate.
     _rehearse(cluster, outcome, moves[:_SAMPLE])
-    # A full garbage collection amid the sample would be counted for all the others as well: words and replay
-    # of that round were told to take 10 to 18 s, and took 2.
+    # A full garbage collection during the sample would also be extrapolated to all other steps.
     with collection_paused():
         initial = _processor(lambda: State.initial(cluster))
         some = _processor(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE]))
@@ -114,8 +112,8 @@ def _left_out(cluster: Cluster, outcome: Outcome, step: float, greedy: Spent) ->
 def _placed_besides(cluster: Cluster, outcome: Outcome, end: State) -> int:
     """Estimate how many of the pods that greedy left out a plan may place.
 
-    They are as many as would fit on average into what greedy leaves free in all, and a tenth of those that
-    it placed, whose places may go to several smaller ones.
+    The estimate is the number that fit, on average, into the total capacity that greedy leaves free, plus a
+    tenth of the pods it placed, since each may be replaced by several smaller ones.
     """
     left = [i for i in cluster.pending if i not in outcome.placed]
     asked = cluster.usage[left].astype(float).mean(axis=0)
@@ -150,7 +148,7 @@ def _processor(work: Callable[[], object]) -> float:
 
 
 def _rehearse(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> None:
-    """Do with some moves what is done with all: bring them in order, write them down, replay them."""
+    """Order, document and replay a sample of the moves."""
     initial = State.initial(cluster)
     binds = [move for move in moves if isinstance(move, Bind)]
     own = {key for move in binds for key in devices_lacking(cluster, initial, move.pod)}

@@ -85,7 +85,7 @@ def valuate(
     Parameters
     ----------
     end : State, optional
-        The state in which the outcome's moves end, where it is known already; it is only read.
+        The outcome's final state, if already known; it is not modified.
     """
     pods = cluster.pods
     leaving = [v for v in outcome.victims if not pods[v].terminating]
@@ -185,7 +185,7 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
 
 
 def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
-    """Tiers in which a victim counts; a guarded one that violates counts where its guard is reached."""
+    """Return the tiers that count a victim; a guarded violation counts if its guard is reached."""
     levels, priority, guard = cluster.levels, cluster.pods[victim].priority, cluster.pods[victim].guard
     level = belonging_level(levels, priority, guard if violates else None)
     if level is None:  # its guard is above the whole queue: no plan, valued for what it is without the guard
@@ -200,8 +200,8 @@ def _violates(
 ) -> dict[int, tuple[str, ...]]:
     """Name the budgets that refuse each violating victim at its turn.
 
-    Where the filters require it to leave before others and no budget refuses it yet, those that are exhausted
-    then.
+    If the filters require it to leave before others and no budget refuses it yet, these are the budgets that
+    are exhausted at that point.
     """
     keys = [b.key for b in budgets(cluster)]
     drawn = Counter(b for c in charges if c.pod not in violating for b in c.budgets)

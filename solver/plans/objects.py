@@ -35,7 +35,7 @@ def objects_of(
     allocations: Mapping[str, Allocation],
     end: State,
 ) -> PlanObjects:
-    """Return what a plan touches.
+    """Return the objects that a plan affects.
 
     Parameters
     ----------
@@ -75,8 +75,8 @@ def objects_of(
 def _asked_for(cluster: Cluster, steps: Iterable[Step]) -> tuple[dict[int, tuple[str, ...]], frozenset[int]]:
     """Return the budgets of each victim as the eviction API sees them, and whom it refuses in this order.
 
-    It takes an empty selector for all pods, where preemption takes it for none, and does not look at pods of
-    several budgets at all. Source: registry/core/pod/storage/eviction.go.
+    It treats an empty selector as matching all pods, whereas preemption matches none, and it does not
+    evaluate pods with several budgets. Source: registry/core/pod/storage/eviction.go.
     """
     left = {b.key: b.status.disruptions_allowed or 0 for b in cluster.snapshot.pod_disruption_budgets}
     covered: dict[int, tuple[str, ...]] = {}
@@ -135,7 +135,7 @@ def _volume_claims(
 
 
 def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation]) -> tuple[Reservation, ...]:
-    """Return what a pod that is bound reserves, each claim for itself or for its group."""
+    """Return the claims that a bound pod reserves, each for itself or for its group."""
     index = device_index(cluster)
     if index is None:
         return ()

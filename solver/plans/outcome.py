@@ -36,7 +36,7 @@ class Outcome:
     admissible : bool
         Whether the outcome is a plan in the sense of docs/model.md; greedy's need not be.
     waiting : mapping
-        Pod that is not placed -> its nominated node, where it waits for a terminating pod to leave.
+        Unscheduled pod -> the nominated node on which it waits for a terminating pod.
     """
 
     moves: tuple[Move, ...] = ()

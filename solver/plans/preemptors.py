@@ -29,14 +29,14 @@ def serves(cluster: Cluster, pod: int, victim: int) -> bool:
 
 
 def _nearest_first(cluster: Cluster, victim: int) -> Iterable[int]:
-    """Return the nodes where a victim's preemptor may be, its own before those of others of its unit."""
+    """Return the nodes on which a victim's preemptor may run, its own before the rest of its unit's."""
     return dict.fromkeys((cluster.pods[victim].initial_node, *preemptor_nodes(cluster, victim)))
 
 
 def preemptors(
     cluster: Cluster, moves: Sequence[Move], first: frozenset[int] = frozenset()
 ) -> dict[int, int | None]:
-    """Name a preemptor for each pod that leaves, None where no pod bound afterwards may be one.
+    """Name a preemptor for each victim; None if no pod bound afterwards qualifies.
 
     Parameters
     ----------

@@ -44,7 +44,7 @@ class ReplayFailure(KubestowError):
 def replay(cluster: Cluster, plan: Plan, prefer: str = "none", watch: ProgressListener = unwatched) -> State:
     """Check a plan against the framework; return the state in which its steps end.
 
-    `watch` hears of the steps replayed.
+    `watch` receives the number of steps replayed.
 
     Raises
     ------
@@ -141,7 +141,7 @@ def follow(
 def _fault_of_step(
     cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation], pending: frozenset[int]
 ) -> str:
-    """Return why a step is not possible in a state, empty where it is."""
+    """Return why a step is invalid in a state, or an empty string if it is valid."""
     match move:
         case Deallocate(claim):
             return _fault_of_deallocation(cluster, state, claim_keys(cluster)[claim])
@@ -170,7 +170,7 @@ def _fault_of_binding(
 
 
 def _fault_of_deallocation(cluster: Cluster, state: State, claim: str) -> str:
-    """Return why a claim may not be deallocated, empty where it may."""
+    """Return why a claim may not be deallocated, or an empty string if it may."""
     if state.claims is None or claim not in state.claims.allocations:
         return f"deallocates {claim}, which is not allocated"
     if not state.claims.idle(claim):
@@ -247,7 +247,7 @@ def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State)
 
 
 def _faults_of_roles(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]:
-    """Yield where nominations and preemptors are not those that follow from the steps."""
+    """Yield an error for each nomination or preemptor that does not follow from the steps."""
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     initial = State.initial(cluster)
     derived = derive_nominations(cluster, initial, outcome.moves, outcome.allocations)

@@ -35,7 +35,7 @@ STANDARD_RESOURCES: Final = frozenset({"cpu", "memory", "ephemeral-storage"})
 
 
 def topology(solved: SolvedRound, key: str | None = None) -> Topology:
-    """Return what each domain holds after a round.
+    """Return the contents of each domain after a round.
 
     Parameters
     ----------
@@ -60,11 +60,11 @@ def topology(solved: SolvedRound, key: str | None = None) -> Topology:
 
 
 def chosen_key(cluster: Cluster) -> str | None:
-    """Return the label that the round turns on; None where no label divides the nodes.
+    """Return the most relevant topology key; None if no label divides the nodes.
 
-    In this order, and in each the key that is named most often, then the one with the most domains: what pod
-    groups with waiting members require, what they prefer, what reaches devices, what waiting pods spread over
-    or are drawn to, zones, regions.
+    The order of preference is: keys required by pod groups with pending members, keys they prefer, keys that
+    select devices, keys in pending pods' spread or affinity, zones, regions. Ties go to the key that is named
+    most often, then to the one with the most domains.
     """
     for keys in _keys_by_weight(cluster):
         known = {key: number for key, number in keys.items() if key != HOSTNAME and cluster.domains(key).size}

@@ -99,7 +99,7 @@ class _Relocation:
         self._soft[self._pods] = [has_soft_constraints(cluster, pod) for pod in self._movable]
 
     def _unshared(self) -> Iterable[int]:
-        """Yield the new pods that share no claim; a shared claim ties its pods to where it was bound."""
+        """Yield the new pods that share no claim; a shared claim pins its pods to its location."""
         pods = self._cluster.pods
         volumes = {
             i: [

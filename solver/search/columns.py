@@ -1,6 +1,6 @@
 """Search by node types: its bounds, and its plan put in order.
 
-Where devices are shared it comes before the tiers, else as a phase of the tiers of placed pods.
+With shared devices it runs before the tiers; otherwise it is a phase of the placement tiers.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
 
 
 def share_out(state: SearchState) -> bool:
-    """Bound the tiers of placed pods, and offer a plan, where devices are shared on nodes that are alike.
+    """Bound the placement tiers and offer a plan, if devices are shared on equivalent nodes.
 
     Returns
     -------
     bool
-        Whether a plan was made, where devices and room are all that ties the pods, or else a better one.
+        Whether a plan was found or, if more than devices and capacity couple the pods, a better one.
     """
     if (
         state.problem.devices is None
@@ -66,7 +66,7 @@ def has_few_types(state: SearchState) -> bool:
 
 
 def fill_types(run: TierRun) -> None:
-    """Bound the tiers of placed pods, and offer a plan, where nodes are of few types and nobody may leave."""
+    """Bound the placement tiers and offer a plan, if there are few node types and no victims."""
     state = run.state
     placing = {tiers.scheduled(level) for level in state.problem.levels}
     if run.name not in placing or state.filled or state.interrupted or not has_few_types(state):
@@ -82,7 +82,7 @@ def fill_types(run: TierRun) -> None:
 
 
 def _plan(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
-    """Offer a plan, and tell what its pricing bounds; return as `share_out` does."""
+    """Offer a plan and record the bounds from pricing; return as `share_out` does."""
     better = (_assign if search.round.loose else _let_in)(state, search, until)
     if not state.problem.victims:
         _tell(state, search.priced_bounds(_values(state)))
@@ -90,7 +90,7 @@ def _plan(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
 
 
 def _bounded(state: SearchState, until: Deadline) -> ColumnSearch | None:
-    """Return a search of the round without its victims, whose bounds are told; None where there is none."""
+    """Return a search of the round without victims, after recording its bounds; None if there is none."""
     gone = Evictable.GONE if state.problem.victims else Evictable.STAY
     search = ColumnSearch.of(state.problem, state.params.columns, gone)
     if search is None or not search.round.wants:
@@ -108,7 +108,7 @@ def _beside_victims(state: SearchState, until: Deadline) -> ColumnSearch | None:
 
 
 def _assign(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
-    """Offer a plan where only devices and room tie the pods; return whether there is one."""
+    """Offer a plan when only devices and capacity couple the pods; return whether one was found."""
     filled = _fill(state, search, until, 1.0)
     if filled:
         state.put_in_order(assigned(Slots(state.problem, search.round, filled)), state.deadline)
@@ -116,7 +116,7 @@ def _assign(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
 
 
 def _let_in(state: SearchState, search: ColumnSearch, until: Deadline) -> bool:
-    """Offer plans where constraints tie the pods, too; return whether one is better."""
+    """Offer plans when other constraints also couple the pods; return whether one is better."""
     filled = _fill(state, search, until, state.params.filling_share)
     return bool(filled) and not state.interrupted and _bind(state, search, filled, until)
 
@@ -130,7 +130,7 @@ def too_large(state: SearchState) -> bool:
 
 
 def _device_choices(problem: Problem, devices: DeviceProblem) -> int:
-    """Count pairs of a class with claims and devices where it may stand, like devices as one."""
+    """Count the feasible pairs of a class with claims and a device, counting equivalent devices once."""
     there = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
     for kind in devices.kinds:
         there += 1 if kind.reach is None else kind.reach

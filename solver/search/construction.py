@@ -25,14 +25,14 @@ if TYPE_CHECKING:
 
 
 def repair(problem: Problem, outcome: Outcome) -> Outcome | None:
-    """Return an admissible outcome in a plan's own terms; if inadmissible, what can be repaired, or None."""
+    """Return an outcome in canonical form, repairing it if it is inadmissible; None if that fails."""
     if not outcome.admissible:
         return admissible_part(problem, outcome)
     return derive_nominations(problem.cluster, problem.state, outcome.moves, outcome.allocations)
 
 
 def admissible_part(problem: Problem, outcome: Outcome) -> Outcome | None:
-    """Return the admissible part of an outcome, with the pods that fit beside it; None where there is none.
+    """Return an outcome's admissible part plus any pods that still fit; None if there is none.
 
     Pods that were bound and evicted, evictions without a preemptor, and pods that no longer fit are left out.
     """
@@ -44,7 +44,7 @@ def admissible_part(problem: Problem, outcome: Outcome) -> Outcome | None:
 
 
 def smallest_first(problem: Problem, until: Deadline, scarcity: float = DEFAULT.scarcity) -> Completed:
-    """Bind the smallest pods of each priority first, each where the least of the scarce resources is left.
+    """Bind the smallest pods of each priority first, each by best fit on the scarce resources.
 
     Size weights each resource by its scarcity. No pod is evicted.
     """

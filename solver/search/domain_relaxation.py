@@ -1,8 +1,8 @@
 """The relaxation of rounds with pod groups to domains: domains first, then nodes within each domain.
 
-The model by domains (`encoders.domains.master`) bounds what groups can place, tier by tier; its solutions are
-expanded into plans, one small model for each domain. A domain that cannot hold what was chosen for it becomes
-a cut of the model by domains, which then chooses again.
+The master problem (`encoders.domains.master`) bounds the pods that groups can place, tier by tier. Its
+solutions are expanded into plans with one small subproblem per domain. An infeasible subproblem adds a
+no-good cut to the master, which is then solved again.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _STEP = 0.3  # seconds for one neighbourhood
 
 
 class _Choices:
-    """A model by domains, with what does not fit together: for certain, and as far as was searched."""
+    """A master problem with its no-good cuts: proven ones, and those from unfinished searches."""
 
     def __init__(self, make: Callable[[], DomainMaster]) -> None:
         self._make = make
@@ -56,7 +56,7 @@ class _Choices:
         return self._make()
 
     def model(self, *, proven: bool | None = None) -> cp_model.CpModel:
-        """Copy the model without what does not fit; given `proven`, without what is refuted, or with all."""
+        """Copy the model with its cuts; `proven` selects only the proven cuts or all of them."""
         model = self.master.model.clone()
         out = [*self.refuted, *self.undecided] if proven is None else self.refuted if proven else []
         for together in out:
@@ -80,7 +80,7 @@ class DomainRelaxation:
 
     @property
     def share(self) -> float:
-        """The share of the time left that the relaxation is worth: most of it where it speaks of all pods."""
+        """The relaxation's share of the remaining time; larger if it covers all pods."""
         grouped = sum(len(classes) for classes in asking(self.problem).values())
         whole = grouped == len(self.problem.classes)
         return self.params.whole_domain_share if whole else self.params.domain_share
@@ -117,7 +117,7 @@ class DomainRelaxation:
     def _bound(
         self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, until: Deadline
     ) -> int | None:
-        """Bound what all models can place of a priority; None where there was no time for one of them."""
+        """Bound a priority's placed pods over all models; None if time ran out for one of them."""
         bound = -1
         for master, model in models:
             best = self._best(master, model, level, until)
@@ -220,9 +220,9 @@ class DomainRelaxation:
     def _expand(
         self, choices: _Choices, chosen: list[tuple[int, int]], until: Deadline
     ) -> tuple[Assignment, bool]:
-        """Place what was chosen, each set of domains that share nodes by itself; also whether all of it fits.
+        """Place the chosen pods, separately for each set of overlapping domains; also return if all fit.
 
-        What does not fit is noted, and left out with the groups that cannot do without it.
+        A choice that does not fit is recorded as a cut, and dropped with the groups that depend on it.
         """
         placed: dict[int, int] = {}
         allocations: dict[str, Allocation] = {}
@@ -303,8 +303,8 @@ class DomainRelaxation:
         parameters.num_workers = self.options.workers
         if self.options.workers > 1:
             parameters.num_workers = max(self.options.workers, self.params.domain_workers)
-        # The room of all domains together is what bounds a tree, and only the linear relaxation of every row
-        # sees it: a tree of 20 groups was open after 9 s of processor time without it, and took 0.2 s with.
+        # A tree of groups is bounded by the total capacity of all domains, which CP-SAT detects only if the
+        # linear relaxation includes every row.
         parameters.linearization_level = 2
         if len(model.proto.variables) > self.params.large_domain_model:
             parameters.cp_model_probing_level = 0
@@ -313,7 +313,7 @@ class DomainRelaxation:
 
 
 def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
-    """Return how many pods a search places, -1 where it has found nothing."""
+    """Return the number of pods that a search places, or -1 if it found no solution."""
     return solver.objective_value if result.found else -1.0
 
 

@@ -1,7 +1,7 @@
-"""The best plan so far and what is known to bound every tier: the one place where either changes.
+"""The best plan so far and the bounds of every tier; only this module updates them.
 
-No plan attains more than a bound. A known plan that does is a bug, and raises BoundContradiction where the
-two first meet: when a bound is told, and when a plan is offered (docs/model.md).
+A plan that beats a bound is a bug. BoundContradiction is raised as soon as the second of the two is recorded
+(docs/model.md).
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 class _Bound:
     """A least cost of a tier.
 
-    `given` are costs of the first tiers: the bound holds of every plan that exceeds none of them, and of
-    every plan at all where there are none.
+    `given` are costs of the first tiers: the bound is valid for every plan that exceeds none of them. If it
+    is empty, the bound is valid for all plans.
     """
 
     cost: int
@@ -58,7 +58,7 @@ class Incumbent:
         self._record: Record | None = None
 
     def follow(self, record: Record) -> None:
-        """Let a record have what is known of every tier now, and each time that it changes."""
+        """Send every tier's value and bound to a record, now and at each change."""
         self._record = record
         self._note(*self._place)
 
@@ -73,7 +73,7 @@ class Incumbent:
         Raises
         ------
         BoundContradiction
-            Where a bound says that there is no such plan.
+            If the plan beats a recorded bound.
         """
         if not valuation.guarded:
             return
@@ -94,13 +94,13 @@ class Incumbent:
         Parameters
         ----------
         given : tuple of int
-            Costs of the first tiers that a plan must not exceed for the bound to hold of it; none where it
-            holds of every plan.
+            Costs of the first tiers that a plan must not exceed for the bound to apply; empty if it applies
+            to every plan.
 
         Raises
         ------
         BoundContradiction
-            Where a known plan attains more.
+            If a known plan beats the bound.
         """
         k = self._place[name]
         new = _Bound(self._signed(k, bound), given)
@@ -115,7 +115,7 @@ class Incumbent:
             self._note(name)
 
     def bound(self, name: str, given: Sequence[int] | None = None) -> int | None:
-        """Return the tightest bound of a tier, given the tiers above; None where there is none.
+        """Return the tightest bound of a tier, given the higher tiers; None if there is none.
 
         Parameters
         ----------

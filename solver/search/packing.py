@@ -1,4 +1,4 @@
-"""Packing as a phase: pods stand where the sums have them, at the bound of a tier or near to it."""
+"""The packing phase: realise a solution of the aggregate relaxation at or near a tier's bound."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def pack(run: TierRun) -> None:
 def _try(
     run: TierRun, target: int, below: Sequence[str], effort: int, until: Deadline, *, again: bool = False
 ) -> None:
-    """Offer the plan that packing finds, if any; what was tried already is tried anew only if wanted."""
+    """Offer the plan that packing finds, if any; earlier targets are retried only on request."""
     held, filling = [*run.state.held, (run.name, target)], run.state.filling
     if filling.tried(held, below, effort) and not again:
         return
@@ -89,7 +89,7 @@ def _names(run: TierRun) -> Sequence[str]:
 
 
 def _targets(value: int, bound: int) -> Iterator[int]:
-    """Yield the bound and what is less and less near to it, as long as it is better than what is attained."""
+    """Yield the bound, then increasingly distant targets, while they beat the incumbent."""
     step = 0
     while bound - step > value:
         yield bound - step

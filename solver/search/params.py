@@ -68,11 +68,11 @@ class SearchParams:
     columns: ColumnParams = COLUMNS
 
     def last_sums(self, seconds: float) -> float:
-        """Return the seconds for bounds by sums at the end of a round that took, or may take, so many."""
+        """Return the seconds for the final aggregate bounds of a round that lasts `seconds`."""
         return max(self.least_last_sums, min(self.last_sums_limit, self.last_sums_share * seconds))
 
     def last_classes(self, seconds: float) -> float:
-        """Return the seconds for building classes, at least, where so many were spent before."""
+        """Return the minimum time for building classes after `seconds` have been spent."""
         return max(self.least_last_classes, self.last_classes_share * seconds)
 
 

@@ -33,7 +33,7 @@ Phase: TypeAlias = Callable[[TierRun], None]
 
 
 def search_quickly(run: TierRun) -> None:
-    """Search the whole model by one worker: what it proves is the same plan every time."""
+    """Search the whole model with one worker, so that a proven plan is deterministic."""
     _search_whole(run, run.until.fraction(run.params.quick_share), workers=1)
 
 
@@ -140,10 +140,10 @@ LARGE_MODEL: Final[tuple[Phase, ...]] = (
 COUNTING: Final = frozenset(
     {pack_once, pack, count_nodes, count_departures, choose_departures, fill_types, decompose_by_domain}
 )
-"""Phases that take all pods of a priority to be worth the same. Weighted rounds skip them."""
+"""Phases that give all pods of a priority the same weight. Weighted rounds skip them."""
 
 
-# -- what phases have in common --
+# -- shared by the phases --
 
 
 def _has_neighbourhoods(run: TierRun) -> bool:
@@ -182,7 +182,7 @@ def _search(run: TierRun, seconds: float, workers: int) -> SearchResult:
 def _settle_all(run: TierRun, solution: Solution) -> None:
     """Settle the tiers, whose best values, in their order, are those of a solution.
 
-    They stay open where the plan decoded from it has moved in the tiers above.
+    They stay open if the decoded plan changed a higher tier.
     """
     state = run.state
     given = state.held_costs()
@@ -211,7 +211,7 @@ def take(run: TierRun, phases: Sequence[Phase]) -> None:
 def settle(run: TierRun, phases: Sequence[Phase]) -> int:
     """Take a run through phases; return how many of its tiers are settled.
 
-    That is none where the best plan moved in the tiers held: they have to be held at other values first.
+    That is zero if the best plan changed a fixed tier, which must first be fixed at its new value.
     """
     take(run, phases)
     if run.settled:

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 
 class Decoded(Enum):
-    """What came of turning a solution of the model into a plan."""
+    """The result of decoding a solution of the model into a plan."""
 
     ATTAINED = auto()
     """The plan attains the solution's values of the tiers asked for."""
@@ -54,7 +54,7 @@ class Decoded(Enum):
 
 
 def decisions(problem: Problem) -> int:
-    """Return how many variables of the model say who comes where and who leaves."""
+    """Return the number of placement and eviction variables in the model."""
     return sum(int(cls.mask.sum()) for cls in problem.classes) + len(problem.victims)
 
 
@@ -69,7 +69,7 @@ class SearchState:
     incumbent : Incumbent
         The best plan and the bounds.
     held : list of (str, int)
-        The tiers that are held, highest first, and at what value.
+        The fixed tiers and their values, highest first.
     sequencer : Sequencer
         Puts assignments in order.
     interrupted : bool
@@ -77,9 +77,9 @@ class SearchState:
     filled : bool
         Whether nodes were filled by columns.
     watch : ProgressListener
-        Hears of the models that are built, and ends that at the deadline.
+        Receives the progress of model building, and aborts it at the deadline.
     decisions : int
-        How many variables of the model say who comes where and who leaves.
+        The number of placement and eviction variables in the model.
     """
 
     problem: Problem
@@ -168,7 +168,7 @@ class SearchState:
 
     @property
     def size(self) -> tuple[int, int]:
-        """Variables and constraints of the model; none where every tier was proven without it."""
+        """Variables and constraints of the model; zero if every tier was proven without it."""
         return (0, 0) if self._model is None else (self._model.variables, self._model.constraints)
 
     # -- tiers --
@@ -195,7 +195,7 @@ class SearchState:
         return bound
 
     def trivial_bound(self, name: str) -> int:
-        """Return a bound of a tier that holds of every plan: what can be placed at all, no cost."""
+        """Return a tier's unconditional bound: all placeable pods, or zero cost."""
         if name in self._most_scheduled:
             return self._most_scheduled[name]
         if name not in PREFERENCES:
@@ -236,7 +236,7 @@ class SearchState:
         return any(self.value(name) < self.bound(name) for name in names)
 
     def settle(self, name: str) -> None:
-        """Hold a tier at what the best plan attains."""
+        """Fix a tier at the best plan's value."""
         value = self.value(name)
         self.held.append((name, value))
         self._fix(name, value)
@@ -279,7 +279,7 @@ class SearchState:
         Parameters
         ----------
         end : State, optional
-            The state in which its moves end, where it is known already.
+            The final state of its moves, if already known.
         """
         value = valuate(self.problem.cluster, outcome, self.options.prefer, end=end)
         if value.guarded and value.costs < self.incumbent.valuation.costs:
@@ -315,14 +315,14 @@ class SearchState:
         return self.costs_of(self.held)
 
     def hint(self, goals: Sequence[str]) -> None:
-        """Start the model from the best plan, unless that breaks what the model holds."""
+        """Hint the best plan to the model, unless it violates a fixed tier."""
         plan = counted(self.problem, self.incumbent.best)
         completion = self.model.complete(*plan, goals, self.seconds_left)
         if completion is Completion.REFUSED and not self.moved():
             raise self.incumbent.contradiction("the model refuses a plan that passes every filter")
 
     def put_in_order(self, assignment: Assignment, until: Deadline) -> None:
-        """Put an assignment in an order, and offer what is admissible of it."""
+        """Order an assignment, and offer its admissible part."""
         found = ordered(self.problem, self.sequencer, assignment, until)
         if not any(True for _ in inadmissible(self.problem.cluster, found.outcome.moves)):
             self.offer(*found)

@@ -54,7 +54,7 @@ class SumBounds:
         return self._sums
 
     def of(self, name: str, held: Sequence[tuple[str, int]], seconds: float) -> int | None:
-        """Bound a tier, the tiers above held; None where the sums say nothing of it."""
+        """Bound a tier with the higher tiers fixed; None if the aggregate relaxation does not cover it."""
         sums, solver = self.prepare(), new_solver(self._options, seconds)
         bound, interrupted = run_interruptibly(lambda: sums.bound(name, held, solver), solver.stop_search)
         self.interrupted |= interrupted

@@ -81,12 +81,12 @@ class Search:
 
     @property
     def size(self) -> tuple[int, int]:
-        """Variables and constraints of the model; none where every tier was proven without it."""
+        """Variables and constraints of the model; zero if every tier was proven without it."""
         return self.state.size
 
     @property
     def points(self) -> tuple[SearchPoint, ...]:
-        """What was known when, from the candidates on, in seconds since `start`."""
+        """The history of values and bounds, starting with the candidates, in seconds since `start`."""
         return self._record.points()
 
     @property
@@ -105,8 +105,8 @@ class Search:
     def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
         """Improve on the candidates until every tier is proven or time is out.
 
-        Of an inadmissible candidate the part that can be repaired is kept. What an earlier round leaves comes
-        after the candidates, where these leave a tier open.
+        An inadmissible candidate is repaired if possible. The warm start is used after the candidates, if
+        they leave a tier open.
         """
         state, names = self.state, [t.name for t in self.valuation.tiers]
         waiting = list(candidates)
@@ -174,8 +174,8 @@ class Search:
     def _add_up_open(self) -> None:
         """Bound the open tiers by sums once more, given the best plan's values above.
 
-        Where time is out a moment is left for that; after Ctrl-C, only where the sums have their rows.
-        Of a small model that had its time the model says more.
+        This gets a short grace period after the deadline; after Ctrl-C, only if the relaxation is already
+        built. A small model that was searched gives tighter bounds itself.
         """
         state, params = self.state, self.params
         in_time = state.seconds_left > 0 and not state.interrupted
@@ -202,7 +202,7 @@ class Search:
             self.state.offer(kept)
 
     def _construct(self) -> None:
-        """Bind in queue order, and the smallest pods first where pods are left out."""
+        """Bind in queue order, and also smallest first if pods remain unscheduled."""
         until = Deadline.after(self.params.construction_share * self.state.seconds_left)
         self.state.offer(*complete(self.problem, (), until=self.state.deadline))
         if self.state.leaves_out():
@@ -230,7 +230,7 @@ class Search:
     def _solve(self, names: Sequence[str], k: int) -> int:
         """Search the tiers from the k-th on that go together; return how many are settled.
 
-        That is none where the best plan moved in the tiers held: they have to be held at other values first.
+        That is zero if the best plan changed a fixed tier, which must first be fixed at its new value.
         """
         state = self.state
         if state.large:

@@ -1,1 +1,1 @@
-"""Consolidation: nodes bought and nodes returned, so that what is left costs least (docs/consolidate.md)."""
+"""Consolidation: add and remove nodes to minimise the cluster's price (docs/consolidate.md)."""

@@ -58,22 +58,22 @@ def consolidate(
     change : callable
         Makes changes of a cluster (`instances.what_if.apply.changed_by`).
     moves : MoveOptions, optional
-        Who may move beyond the rule, and who not.
+        Overrides of which pods may move.
     group_label : str
         The label whose value is the name of a node's group; empty for the labels of the templates.
     options : SolveOptions, optional
         `time_limit` is for everything but the replay. Nothing is evicted but to move.
     begin : callable
-        Hears in words what is done next.
+        Called with a description of each step as it begins.
     waited : float
         Seconds that it took to read the input.
 
     Raises
     ------
     KubestowError
-        Where a round needs what is not supported, or the groups' least numbers cannot be bought.
+        If a round needs an unsupported feature, or the groups' minimum sizes cannot be bought.
     ReplayFailure
-        Where a plan does not pass its replay (a bug).
+        If a plan fails its replay (a bug).
     """
     start = monotonic()
     options = options or SolveOptions()
@@ -216,7 +216,7 @@ def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
 
 
 def _changes(ask: Ask, best: Tried, plan: ConsolidationPlan) -> dict[str, object] | None:
-    """Return what is bought and returned as changes of the cluster."""
+    """Return the added and removed nodes as changes to the cluster."""
     bought = ask.market.catalogue.change_set(best.at.counts)
     removed = tuple(RemoveNode(item.node) for item in plan.returned)
     if not bought.changes and not removed:

@@ -1,7 +1,7 @@
 """Purchase, returns and moves as one model: it bounds the price of every consolidation.
 
-The order of moves and the budgets along it are left out, so the optimum bounds what can be reached; the
-purchase that it proposes is tried out (`search`).
+The model omits the order of moves and the budgets along it, so its optimum is a bound. `search` evaluates the
+purchase that it proposes.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""One node at a time: what waits is placed as an autoscaler orders, then each node deleted or replaced.
+"""The baseline: provision for pending pods like an autoscaler, then delete or replace single nodes.
 
-A node is deleted if all its pods find room on others that are kept, else replaced by one cheaper node that
-takes what finds no room; the least loaded for their price come first, and no pod moves twice. That is how
-Karpenter consolidates single nodes.
+A node is deleted if all its pods fit on the remaining nodes, or else replaced by one cheaper node for the
+pods that do not. Nodes with the least load per price come first, and no pod moves twice. This follows
+Karpenter's single-node consolidation.
 
 Source: kubernetes-sigs/karpenter pkg/controllers/disruption/singlenodeconsolidation.go.
 """

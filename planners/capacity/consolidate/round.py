@@ -1,4 +1,4 @@
-"""The round after a purchase: nodes bought are paid, those that stand are returned where they become free."""
+"""The round after a purchase: new nodes are paid for, and existing nodes are removed if emptied."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class Ask:
-    """What is asked.
+    """A consolidation request.
 
     Attributes
     ----------
     market : Market
-        What can be bought, with the limits that the nodes that stand leave.
+        The offers, with their limits reduced by the existing nodes.
     owned : mapping
         Node that has a price -> place of its offer.
     minimum : mapping
@@ -49,12 +49,12 @@ class Ask:
     moves: MoveOptions
 
     def price_of(self, name: str) -> int:
-        """Return the price of a node that stands, in millionths; 0 for one that has none."""
+        """Return an existing node's price in millionths; 0 if it has none."""
         return self.market.catalogue.offers[self.owned[name]].price if name in self.owned else 0
 
     @property
     def price_now(self) -> int:
-        """What the nodes that stand cost together."""
+        """The total price of the existing nodes."""
         return sum(map(self.price_of, self.owned))
 
     def members(self, bought: Bought) -> dict[str, list[str]]:
@@ -118,7 +118,7 @@ class BoughtRound:
 
     @cached_property
     def problem(self) -> Problem:
-        """What the encoders and simple rules read."""
+        """The round in the form that the encoders and heuristics use."""
         return build_problem(self.round.cluster, self._watch, self.round.mobility)
 
     @cached_property

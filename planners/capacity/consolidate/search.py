@@ -1,7 +1,7 @@
 """The cheapest consolidation: the heuristic first, then purchases that one model proposes, each tried out.
 
-What a purchase is worth is found by the search for moves on the cluster with its nodes, in an order in which
-every step passes. So the best so far is never behind doing nothing, nor behind the heuristic.
+A purchase is evaluated by searching for a valid sequence of moves on the cluster with its nodes. The
+incumbent is therefore never worse than doing nothing, or than the heuristic.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ _SETUPS_PER_TRIAL: Final = 3
 
 @dataclass
 class Tried:
-    """A purchase with its best moves; `proven` tells that no others are better on that cluster."""
+    """A purchase with its best moves; `proven` means that they are optimal for that cluster."""
 
     at: BoughtRound
     best: Outcome
@@ -65,7 +65,7 @@ class Tried:
 
     @property
     def tiers(self) -> tuple[TierValue, ...]:
-        """What it is worth: the tiers of the moves, then how many nodes are bought."""
+        """The objective value: the tiers of the moves, then the number of nodes bought."""
         return (*self.value.tiers, TierValue(NODES, "min", sum(self.at.counts)))
 
     @property
@@ -83,7 +83,7 @@ class Found:
     bounds : dict
         Of tiers by name, given the values of those above; a tier that is missing has none.
     heuristic : Tried
-        What one node at a time comes to.
+        The result of single-node consolidation.
     """
 
     best: Tried
@@ -98,7 +98,7 @@ class Search:
     Parameters
     ----------
     begin : callable
-        Hears in words what is done next.
+        Called with a description of each step as it begins.
     """
 
     def __init__(

@@ -52,7 +52,7 @@ def provision(
     options : SolveOptions, optional
         `time_limit` is for everything. Nothing is evicted, whatever the limits say.
     begin : callable
-        Hears in words what is done next.
+        Called with a description of each step as it begins.
     waited : float
         Seconds that it took to read the input.
     group_label : str
@@ -66,7 +66,7 @@ def provision(
     Raises
     ------
     KubestowError
-        Where a round needs what is not supported, or the groups' least numbers cannot be bought.
+        If a round needs an unsupported feature, or the groups' minimum sizes cannot be bought.
     """
     start = monotonic()
     options = options or SolveOptions()

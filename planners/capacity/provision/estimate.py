@@ -1,8 +1,8 @@
-"""What the cluster autoscaler would order: new nodes of one group after another, filled first-fit decreasing.
+"""The cluster autoscaler's estimate: new nodes, one group at a time, filled first-fit decreasing.
 
-Pods that the cluster as it is takes are placed there. For the others each offer is tried: nodes of it come
-one by one, and each takes of the pods that are left, the largest first, what passes kube-scheduler's
-filters. The expander chooses one offer, its nodes are ordered, and the rest is tried again.
+Pods that fit on existing nodes are placed there. For the rest, each offer is tried: its nodes are added one
+by one, and each takes the remaining pods that pass kube-scheduler's filters, largest first. The expander
+chooses one offer, its nodes are ordered, and the process repeats for the remaining pods.
 
 Of a large catalogue the most promising offers are tried, and the others only if none of these helps. Large
 rounds use counters (`tally`) in place of the filters.
@@ -41,19 +41,19 @@ ONE_BY_ONE: Final = 100
 
 
 class Filters:
-    """Fills nodes with what passes kube-scheduler's filters.
+    """Fills nodes with pods that pass kube-scheduler's filters.
 
     Parameters
     ----------
     limits : Limits
-        What may be ordered.
+        The limits on an order.
     """
 
     def __init__(self, market: Market, limits: Limits) -> None:
         self._market, self._limits = market, limits
 
     def settle(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
-        """Place pods where there is room; return all that are placed, and those that are left."""
+        """Place the pods that fit; return all placed pods and the remaining ones."""
         cluster, state = self._cluster(counts, placed)
         waiting = [i for i in cluster.pending if cluster.pods[i].key not in placed]
         left = first_fit(cluster, state, _decreasing(cluster, waiting), range(cluster.n_nodes))
@@ -92,9 +92,9 @@ class Estimator:
     Parameters
     ----------
     least : tuple of int
-        What is bought in any case.
+        The minimum purchase.
     budget : int or None
-        What an order may cost, in millionths: offers are taken as long as they fit.
+        The maximum price of an order, in millionths; offers are taken while they fit.
     """
 
     def __init__(self, market: Market, sample: Sample, least: Counts, budget: int | None) -> None:
@@ -102,7 +102,7 @@ class Estimator:
         self._limits = Limits(market.catalogue, budget)
 
     def order(self, expander: Expander) -> Counts:
-        """Return what is ordered until no offer helps."""
+        """Order nodes until no offer helps, and return the purchase."""
         market, counts = self._market, self._least
         small = max(len(market.waiting), self._sample.problem.cluster.n_nodes) <= ONE_BY_ONE
         engine = Filters(market, self._limits) if small else Tally(market, self._sample, self._limits)
@@ -161,7 +161,7 @@ def _decreasing(cluster: Cluster, pods: Sequence[int]) -> list[int]:
 
 
 def _placed(cluster: Cluster, state: State) -> dict[str, str]:
-    """Return where pods that wait in the input are."""
+    """Return the placements of the input's pending pods."""
     return {
         cluster.pods[i].key: cluster.node_names[state.node_of[i]]
         for i in cluster.pending

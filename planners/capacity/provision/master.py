@@ -1,11 +1,11 @@
 """The round and the purchase as one model: nodes that can be bought, each with a literal.
 
-Every filter of the round holds on the nodes that are bought (`encoders`: a node that is not bought has no
-room, and a domain without a node is none); the solution is a purchase and who may stand where. The encoders
-state what every plan must satisfy, so its optimum bounds every purchase. Whether the purchase has a plan is
-tried out; where it is proven to place less, it is excluded, and the model solved again.
+Every filter of the round applies to the nodes bought. In `encoders`, a node that is not bought has no
+capacity, and a domain without nodes does not count. A solution is a purchase and a placement. The encoders
+add only necessary conditions, so the optimum bounds every purchase. A round then evaluates the purchase; if
+it provably places fewer pods, a no-good cut excludes it and the model is solved again.
 
-Copies of one offer are alike: they are bought in order.
+Copies of one offer are equivalent, so they are bought in order.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ NODES = "nodes"
 
 
 class Master:
-    """The model, built anew for each search.
+    """The master problem, rebuilt for each search.
 
     Parameters
     ----------
@@ -97,12 +97,12 @@ class Master:
 def purchase_rows(
     context: Context, nodes: Sequence[Sequence[int]], catalogue: Catalogue, excluded: Iterable[Counts]
 ) -> list[Terms]:
-    """State what can be bought; return how many nodes of each offer are.
+    """Add the purchase constraints; return the number of nodes bought of each offer.
 
     Parameters
     ----------
     nodes : sequence
-        Of each offer, the nodes that can be bought; they are alike, and bought in this order.
+        Each offer's candidate nodes; they are equivalent, and bought in this order.
     excluded : iterable
         Purchases that are not to be proposed.
     """
@@ -143,15 +143,15 @@ def _nothing(name: str) -> Goal:
 
 
 def disentangled(bought: Bought, movers: Container[str] = frozenset()) -> Cluster:
-    """Return the cluster, with less to ask for where DaemonSets' pods of new nodes matter to other nodes.
+    """Return the cluster, relaxed if the DaemonSet pods of new nodes affect other nodes.
 
-    They do by spread or affinity over domains of several nodes; there the model could not tell whether a node
-    that is not bought has them. A pod that asks for less has every place that it had.
+    They do so through spread or affinity over multi-node domains, for which the model cannot make them depend
+    on the purchase. A pod with fewer constraints keeps every feasible node.
 
     Parameters
     ----------
     movers : container of str
-        Running pods, by key, that may be placed anew.
+        The keys of the running pods that may move.
     """
     cluster = build_cluster(bought.snapshot)
     new = {name for names in bought.nodes for name in names}

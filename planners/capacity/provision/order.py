@@ -1,4 +1,4 @@
-"""What an order of the cluster autoscaler's estimator is made of: options, limits, and the order of pods."""
+"""Inputs of the cluster autoscaler's estimator: options, limits and the order of pods."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     Floats = npt.NDArray[np.float64]
 
 Placed = Mapping[str, Hashable]
-"""Where pods that waited are: pod -> node, as an engine names it."""
+"""Placements of pending pods: pod -> node, as an engine names it."""
 
-# Decimals to which the sizes of pods are told apart.
+# Decimal places to which pod sizes are compared.
 _DECIMALS: Final = 12
 
 
@@ -50,7 +50,7 @@ class Option:
 
 @dataclass(frozen=True)
 class Limits:
-    """What may be ordered; `budget` is the most in millionths, None for any."""
+    """The limits on an order; `budget` is the maximum price in millionths, or None."""
 
     catalogue: Catalogue
     budget: int | None
@@ -69,7 +69,7 @@ class Limits:
 
     @cached_property
     def bind(self) -> bool:
-        """Whether there are any, so that offers whose nodes are alike differ."""
+        """Whether there are any, in which case offers with equivalent nodes still differ."""
         limits = self.catalogue.limits
         return (
             self.budget is not None
@@ -80,7 +80,7 @@ class Limits:
 
 
 def decreasing(pods: Ints, priorities: Ints, usage: Floats, whole: Floats) -> Ints:
-    """Order pods by importance, the larger first: by the sum of the shares of what they ask for.
+    """Order pods by importance, then by decreasing sum of their requested resource shares.
 
     Parameters
     ----------
@@ -89,7 +89,7 @@ def decreasing(pods: Ints, priorities: Ints, usage: Floats, whole: Floats) -> In
     priorities : int array (P,)
     usage : float array (P, R)
     whole : float array (R,)
-        What all nodes have of each resource.
+        The total capacity of all nodes, by resource.
     """
     sizes = np.round((usage / np.maximum(whole, 1.0)).sum(axis=1), _DECIMALS)
     return np.asarray(pods[np.lexsort((pods, -sizes, -priorities))])

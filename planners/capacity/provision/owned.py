@@ -33,7 +33,7 @@ def owned_nodes(snapshot: Snapshot, catalogue: Catalogue, group_label: str = "")
     - with `group_label`, whose group's name is the value of that label;
     - else, where the template has an instance type, whose instance type, and capacity type if the node has
       one, are the node's;
-    - else, all whose template's labels the node has, if one of them tells more than place and platform.
+    - else, all whose template's labels the node has, if one is more specific than location and platform.
 
     Of several offers it is the one with the most labels, then the first.
     """
@@ -66,7 +66,7 @@ def _is_of(node: Node, offer: Offer, group_label: str) -> bool:
 
 
 def what_is_left(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogue:
-    """Return the offers with the limits that the nodes that stand leave for those to be bought."""
+    """Return the offers with their limits reduced by the existing nodes."""
     here = {limits.name: 0 for limits in catalogue.limits}
     for k in owned.values():
         here[catalogue.offers[k].group] += 1

@@ -1,4 +1,4 @@
-"""Purchases that one model proposes, each tried out and excluded: what searches of purchases share."""
+"""The loop shared by purchase searches: propose with a master problem, evaluate, add a no-good cut."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Proposer(Protocol):
 
 
 class Answer(Protocol):
-    """What is best so far, with bounds of its tiers by name."""
+    """The best result so far, with the bounds of its tiers by name."""
 
     bounds: dict[str, int]
     interrupted: bool
@@ -40,14 +40,14 @@ def exhaust(
     sharpened: Callable[[dict[str, int]], dict[str, int]],
     until: Deadline,
 ) -> None:
-    """Try out what a model proposes until its optimum is no better than the best answer.
+    """Evaluate a model's proposals until its optimum is no better than the incumbent.
 
     Parameters
     ----------
     best, purchase : callable
         Return the incumbent's objective values and its purchase.
     offer : callable
-        Tries a purchase out; tells whether its worth is proven.
+        Evaluates a purchase; returns whether its objective value is proven.
     sharpened : callable
         Makes bounds of all purchases of those of the model, which hold for all but excluded ones.
     """
@@ -70,7 +70,7 @@ def exhaust(
 
 
 def values(best: Sequence[TierValue]) -> dict[str, int]:
-    """Return what an answer is worth, by tier."""
+    """Return a result's objective value, by tier."""
     return {tier.name: tier.value for tier in best}
 
 

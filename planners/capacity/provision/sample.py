@@ -1,4 +1,4 @@
-"""One node of each offer beside the cluster: what each class of pods may use of it, in numbers."""
+"""The cluster plus one node of each offer, giving the capacity that each pod class may use."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Sample:
-    """What the nodes of offers, and those of the cluster, take.
+    """The capacities and pod limits of offered and existing nodes.
 
     Attributes
     ----------

@@ -1,7 +1,7 @@
 """The autoscaler's first-fit decreasing on counters, without building a cluster for each new node.
 
-It knows capacities, static filters, topology spread, anti-affinity and host ports. Where pods have no other
-constraints, it orders what `estimate.Filters` orders.
+It handles capacities, static filters, topology spread, anti-affinity and host ports. If pods have no other
+constraints, its result equals that of `estimate.Filters`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Purchases tried out: the cluster with their nodes, its best round, and what it is worth.
+"""Evaluate a purchase by solving the round on the cluster with its nodes.
 
-A purchase is worth what it places, level by level from the highest, then its price, then its nodes. Nothing
-is evicted for it.
+Purchases are compared by placed pods, from the highest level down, then by price, then by number of nodes. No
+pod is evicted.
 """
 
 from __future__ import annotations
@@ -65,12 +65,12 @@ class Trial:
 
     @property
     def worth(self) -> Worth:
-        """What is compared."""
+        """The objective value."""
         return worth(self.placed, self.price, sum(self.counts))
 
 
 def worth(placed: Iterable[int], price: int, nodes: int) -> Worth:
-    """Return what makes one purchase better than another."""
+    """Return the key by which purchases are compared."""
     return tuple(-n for n in placed), price, nodes
 
 
@@ -94,7 +94,7 @@ class Bought:
 
 
 class Market:
-    """A round, and what can be bought for it.
+    """A round and the offers available to it.
 
     Parameters
     ----------
@@ -182,7 +182,7 @@ class Market:
         return self._bought[counts]
 
     def cluster_of(self, bought: Bought) -> Cluster:
-        """Index a cluster, reusing what is known of the pods of the previous one."""
+        """Index a cluster, reusing the pod data of the previous one."""
         self._last = build_cluster(bought.snapshot, self._watch, like=self._last)
         return self._last
 
@@ -191,7 +191,7 @@ class Market:
         return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
 
     def stripped(self, counts: Counts) -> Bought:
-        """Return the cluster with a purchase without DaemonSets' pods that have no room on its nodes.
+        """Return the cluster with a purchase, omitting DaemonSet pods that do not fit on the new nodes.
 
         They wait for evictions, so no plan of these rounds ever places them.
         """

@@ -1,4 +1,4 @@
-"""The most gain by the fewest moves, with the rule that users have today beside it (docs/rebalance.md)."""
+"""Maximise a goal with the fewest moves, and compare with a baseline heuristic (docs/rebalance.md)."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback
     from ....solver.plans.objective import ObjectiveVector
 
-# The share of the time that is kept back for words and replay, that which the front is drawn in, and that in
-# which a simple rule may make another plan to begin with.
+# Shares of the time: for building and replaying the plan, for the frontier, and for a heuristic starting
+# plan.
 _WORDS_SHARE: Final = 0.1
 _FRONT_SHARE: Final = 0.5
 _START_SHARE: Final = 0.2
 
-#: What the plan beside the optimum is called.
+#: The name of each goal's baseline.
 RULES: Final = {
     "admit": "kube-scheduler without moves",
     "free-nodes": "one node at a time",
@@ -74,15 +74,14 @@ def rebalance(
     Returns
     -------
     Rebalance
-        Replayed, and never worse than the rule beside it. `stats.interrupted` is true where Ctrl-C ended the
-        search early.
+        Replayed, and never worse than the baseline. `stats.interrupted` is true if Ctrl-C ended the search.
 
     Raises
     ------
     KubestowError
-        Where the round needs what is not supported, or a price is missing.
+        If the round needs an unsupported feature, or a price is missing.
     ReplayFailure
-        Where a plan does not pass its replay (a bug).
+        If a plan fails its replay (a bug).
     """
     start = monotonic()
     options = options or SolveOptions()

@@ -1,4 +1,4 @@
-"""A solution of the model as pods: who leaves, and how many of which class go to which node."""
+"""A solution of the model as the pods to evict and the number of each class to bind to each node."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Relocations:
-    """Who leaves, and where pods of each class go.
+    """The pods to evict, and the destinations of each class.
 
     Attributes
     ----------
     leaving : tuple of int
         Running pods, by index.
     counts : dict
-        (class, node) -> how many come: successors of who left, and pods that wait.
+        (class, node) -> the number of pods to bind, both replacements and pending pods.
     """
 
     leaving: tuple[int, ...]
@@ -32,12 +32,12 @@ class Relocations:
 
 
 def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) -> Relocations:
-    """Name who leaves in a solution.
+    """Choose the pods that a solution evicts.
 
     Parameters
     ----------
     cancel : bool
-        Whether a pod stays where one of its class would come to its node: the end is the same.
+        Whether to keep a pod if one of its class would be bound to its node; the final state is the same.
     """
     counts = Counter(solution.counts)
     leaving = Counter(solution.leaving)

@@ -29,13 +29,13 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from ....solver.model.solution import Solution
 
-# Moves up to which one pod after the other is let go where batches came to no end.
+# The most moves for which single evictions are tried after batches fail.
 _FEW: Final = 500
 
 
 @dataclass(frozen=True)
 class Decoded:
-    """What came of a solution.
+    """The result of decoding a solution.
 
     Attributes
     ----------
@@ -44,7 +44,7 @@ class Decoded:
     whole : bool
         Whether it is all of the solution.
     conflict : (Component, Component) or None
-        Where no order exists: who is in conflict, and whose giving way might help.
+        If no order exists: the pods in conflict, and those whose eviction might resolve it.
     """
 
     outcome: Outcome
@@ -67,7 +67,7 @@ def decode(problem: Problem, solution: Solution, deadline: Deadline) -> Decoded:
 
 
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
-    """Put a plan in an order with fewer batches, where the simple rule finds one: the end is the same."""
+    """Reorder a plan into fewer batches, if the heuristic can; the final state is the same."""
     counts, _ = counted(problem, outcome)
     wanted = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
     order = greedy_order(problem, wanted)
@@ -123,11 +123,11 @@ def _order(
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
-    """Return who of a solution without an order hangs together, as small as is sure.
+    """Return the smallest component known to contain the conflict of a solution without an order.
 
-    Classes hang together by what their filters look at, by budgets that all draw on and by nodes where one
-    leaves and another comes. What neither moves nor comes in the solution could only help by leaving: it is
-    relaxing where it holds room on these nodes.
+    Classes are coupled by their filters, by shared budgets, and by nodes that one leaves and another enters.
+    A pod that the solution neither moves nor binds could only help by leaving, so it counts as relaxing if it
+    uses capacity on these nodes.
     """
     used = {index for index, _ in solution.counts} | {
         index

@@ -1,4 +1,4 @@
-"""A plan of moves in words, replayed before it is written down."""
+"""Replay a plan of moves and build its document."""
 
 from __future__ import annotations
 

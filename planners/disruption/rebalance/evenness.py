@@ -1,10 +1,10 @@
-"""How even loads can become by so many moves, pods looked at as if all were alike.
+"""Bound how evenly a number of moves can distribute pods, treating all pods as equivalent.
 
-The squared load of a node of k pods falls by 2k − 1 with the pod that leaves, then by 2k − 3, and so on; it
-rises by 2k + 1 with the pod that comes, then by 2k + 3. With m moves the sum falls by no more than the m
-largest of the first less the m smallest of the second: a node that is among both gains less than it costs.
-Pods that may not move stay, and a node takes pods up to its slots, if any class of those that move may stand
-there; every other rule is left out, so what holds here holds of every plan.
+The squared load of a node with k pods falls by 2k − 1 when a pod leaves, then by 2k − 3, and so on. It rises
+by 2k + 1 when a pod arrives, then by 2k + 3. With m moves the sum falls by at most the m largest decreases
+minus the m smallest increases: a node in both sets gains less than it costs. Unmovable pods stay, and a node
+accepts pods up to its slots if it is feasible for any movable class. All other rules are relaxed, so the
+bound is valid for every plan.
 """
 
 from __future__ import annotations

@@ -61,7 +61,7 @@ def front(
     plans : list of Outcome
         To begin with; of those with too many moves the first ones are kept.
     until : Deadline
-        When to stop, on the monotonic clock: then points get what is known by then.
+        When to stop; remaining points get the values and bounds known by then.
     """
     mobility = problem.mobility
     assert mobility is not None
@@ -115,7 +115,7 @@ def _summed(
 
 
 def _beginning(problem: Problem, outcome: Outcome, most: int) -> Sequence[Move]:
-    """Return the longest beginning of a plan with at most so many moves that leaves nobody away."""
+    """Return a plan's longest prefix within the move limit in which every evicted pod is replaced."""
     assert problem.mobility is not None
     made = frozenset(problem.mobility.successors.values())
     away = moved = clean = 0

@@ -53,7 +53,7 @@ def room_made(problem: Problem, moves: Sequence[Move], until: Deadline) -> tuple
 def _let_in(
     problem: Problem, state: State, cls: PodClass, pod: int, left: int
 ) -> tuple[list[Move], State] | None:
-    """Return the steps that let one pod in, and the state in which they end; None where no node was found."""
+    """Return the steps that admit one pod, and their final state; None if no node was found."""
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
     for node in _nodes(problem, state, cls):
         movers = _movers(problem, state, cls, node)
@@ -72,14 +72,14 @@ def _let_in(
 
 
 def _lacking(problem: Problem, state: State, cls: PodClass) -> Ints:
-    """Return what each node lacks of each resource for one pod of a class; int64[R, N]."""
+    """Return each node's shortfall of each resource for one pod of a class; int64[R, N]."""
     free = problem.cluster.allocatable - state.requested
     asked = cls.request.reshape(-1, 1)
     return np.where(asked > 0, np.maximum(asked - free, 0), 0)
 
 
 def _nodes(problem: Problem, state: State, cls: PodClass) -> Iterator[int]:
-    """Yield the nodes where a pod of a class may stand, those that lack least first."""
+    """Yield the feasible nodes of a class, smallest shortfall first."""
     size = np.maximum(problem.cluster.allocatable, 1).astype(float)
     share = (_lacking(problem, state, cls) / size).max(axis=0)
     nodes = np.flatnonzero(cls.mask)
@@ -87,7 +87,7 @@ def _nodes(problem: Problem, state: State, cls: PodClass) -> Iterator[int]:
 
 
 def _movers(problem: Problem, state: State, cls: PodClass, node: int) -> list[int] | None:
-    """Return pods whose room suffices together, none of them needless; None where all do not suffice."""
+    """Return a minimal set of pods that frees enough capacity; None if there is none."""
     usage = problem.cluster.usage
     lacking = _lacking(problem, state, cls)[:, node].copy()
     if not lacking.any():

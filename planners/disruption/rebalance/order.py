@@ -1,8 +1,7 @@
 """The state of an order of moves under construction, and a simple rule that finds most orders.
 
-A step is to let one pod leave, or to bind one pod of a class to one of its nodes: the successor of a pod
-that left, or a pod that waits. Pods of a class are alike, so which of them goes where is decided when one is
-bound.
+A step either evicts one pod, or binds a replacement or pending pod of a class to one of the class's nodes.
+Pods of a class are equivalent, so the specific pod is chosen at binding time.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ class MoveOrder:
     state : State
     moves : list of Move
     clean : int
-        How many of the moves end with nobody away.
+        The length of the longest prefix of the moves in which every evicted pod is replaced.
     here : dict
         Running pods that are still to leave.
     places : Counter
@@ -66,7 +65,7 @@ class MoveOrder:
 
     @property
     def done(self) -> bool:
-        """Whether everybody is where they are to be."""
+        """Whether every pod has reached its destination."""
         return not (self.here or self.places or self._out or self.below_quorum)
 
     def index_of(self, victim: int) -> int:
@@ -78,7 +77,7 @@ class MoveOrder:
         return not self.below_quorum and self.rules.allowances.permit(self.state, pod)
 
     def leave(self, pod: int) -> None:
-        """Mark a pod and let it leave: its controller makes it anew."""
+        """Mark and evict a pod, which its controller recreates."""
         self.state.mark(pod)
         self.state.remove(pod)
         self.moves += [Mark(pod), Leave(pod)]
@@ -89,7 +88,7 @@ class MoveOrder:
         self._out += 1
 
     def candidate(self, index: int, node: int) -> int | None:
-        """Return the pod of a class that would be bound to a node next; None where none is there."""
+        """Return the pod of a class to bind to a node next; None if there is none."""
         made, waiting = self.away[index], self.waiting[index]
         node_of = self.problem.state.node_of
         found = next((i for i in made if node_of[self._origin[i]] != node), None)
@@ -128,14 +127,14 @@ class MoveOrder:
 def greedy_order(problem: Problem, wanted: Relocations, *, in_batches: bool = True) -> MoveOrder:
     """Follow a simple rule until nothing moves any more; `done` says whether that was the end.
 
-    In batches everybody leaves whose place is open now, as far as budgets admit; otherwise one pod at a time.
-    Where no place is open, somebody leaves who stands in the way.
+    A batch evicts all pods with a feasible destination, as far as budgets allow; without batches, one pod is
+    evicted at a time. If no destination is feasible, a blocking pod is evicted.
     """
     return _Rule(MoveOrder(problem, wanted), in_batches=in_batches).run()
 
 
 class _Rule:
-    """Binds what passes and lets pods leave; looks again only at places where something changed."""
+    """Alternates bindings and evictions, rechecking only the destinations that changed."""
 
     def __init__(self, order: MoveOrder, *, in_batches: bool) -> None:
         self._order, self._in_batches = order, in_batches
@@ -155,7 +154,7 @@ class _Rule:
                 self._in_component.setdefault(component, []).append(place)
 
     def run(self) -> MoveOrder:
-        """Go on until everybody is in place, or nothing moves."""
+        """Continue until every pod is placed or no step is possible."""
         order = self._order
         while True:
             # Any eviction can unblock a gang, or the pods that share a volume.
@@ -213,14 +212,14 @@ class _Rule:
         return self._relations.carries(self._order.problem.classes[index])
 
     def _open_places(self, index: int) -> int:
-        """Count the places of a class where one of its pods would pass now."""
+        """Count the destinations of a class that pass the filters now."""
         order = self._order
         pod = order.problem.classes[index].pod
         places = (p for p in self._of_class.get(index, ()) if p in order.places)
         return sum(order.places[place] for place in places if order.passes(pod, place[1]))
 
     def _let_leave(self) -> bool:
-        """Let the next pods leave; false where nobody may."""
+        """Evict the next pods; return false if none may be evicted."""
         order = self._order
         victims = sorted(order.here, key=lambda v: (order.index_of(v), v))
         open_now: dict[int, int] = {}
@@ -245,7 +244,7 @@ class _Rule:
         return first is not None
 
     def _in_the_way(self, victims: Sequence[int]) -> Iterator[int]:
-        """Yield who may leave: first from nodes that pods wait for already, then where any are to come."""
+        """Yield evictable pods: first on nodes that pods already wait for, then on other destinations."""
         order, home = self._order, self._order.problem.state.node_of
         awaited = {n for c, n in order.places if order.candidate(c, n) is not None}
         coming = {n for _, n in order.places}

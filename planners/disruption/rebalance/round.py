@@ -41,7 +41,7 @@ _MOST_PRICE: Final = 10**15
 
 @dataclass(frozen=True, kw_only=True)
 class MoveWishes:
-    """What is asked.
+    """A rebalancing request.
 
     Attributes
     ----------
@@ -53,9 +53,9 @@ class MoveWishes:
     price : str
         The label or annotation of nodes that has their price; empty for none.
     options : MoveOptions
-        Who may move beyond the rule, and who not.
+        Overrides of which pods may move.
     waiting : bool
-        Whether pods that wait are placed first where the goal is another one.
+        Whether pending pods are placed first, even if the goal is not to admit them.
     """
 
     goal: MoveGoal
@@ -76,7 +76,7 @@ class MoveRound:
         Without replacements; its pods have the same numbers with them.
     moving : Moving
     mobility : Mobility
-        The same for the encoders, with what is asked.
+        The same for the encoders, with the request.
     staying : mapping
         Running pod that may not move -> why; those that belong to their node or are about to go are left out.
     price_unit : str or None
@@ -103,14 +103,14 @@ class MoveRound:
 
 
 def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener = unwatched) -> MoveRound:
-    """Find who may move, and make the pods that come in their place.
+    """Find the movable pods and create their replacements.
 
-    Pods that wait are part of the round only where they are to be admitted.
+    Pending pods are part of the round only if they are to be admitted.
 
     Raises
     ------
     KubestowError
-        Where a price is missing or is no number, or the round needs what is not supported.
+        If a price is missing or not a number, or the round needs an unsupported feature.
     """
     prices, unit = _prices(snapshot.nodes, wishes)
     protected = protected_nodes(snapshot, wishes.options)
@@ -156,7 +156,7 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
 
 
 def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
-    """Return the running pods that a budget lets nobody evict, with the words for it."""
+    """Return the running pods whose budget allows no eviction, each with the reason."""
     closed = (i for i in cluster.bound if any(not budget.allowed for budget in covering(cluster, i)))
     pods = [i for i in closed if why_not(cluster, i, options) is None]
     return {

@@ -87,7 +87,7 @@ def try_moving(
 def emptied(
     problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> list[Move] | None:
-    """Move some pods of a node to others, in batches that budgets admit; None where one finds no node.
+    """Move some pods off a node, in batches that budgets allow; None if one fits nowhere.
 
     The state is changed.
     """

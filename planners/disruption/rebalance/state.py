@@ -48,7 +48,7 @@ class MoveState(SearchState):
         return self.decisions > self.params.most_modelled // 2
 
     def trivial_bound(self, name: str) -> int:
-        """Return the end of a tier's range: what holds of every plan."""
+        """Return the end of a tier's range, which bounds every plan."""
         if self._model is None and (self.interrupted or self.seconds_left <= 0 or self.too_large):
             return self._bound_without_model(name)
         goal = self.model.goals.get(name)
@@ -57,7 +57,7 @@ class MoveState(SearchState):
         return goal.high if goal.sense == "max" else goal.low
 
     def _bound_without_model(self, name: str) -> int:
-        """Return a bound that costs nothing: all pods that wait, all nodes that nobody keeps, no cost."""
+        """Return a trivial bound: all pending pods, all nodes without an unmovable pod, or zero cost."""
         cluster, mobility = self.problem.cluster, self.problem.mobility
         assert mobility is not None
         if name == tiers.FREE_NODES:

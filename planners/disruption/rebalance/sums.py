@@ -50,7 +50,7 @@ _MOST_SETS: Final = 40
 _LP_SECONDS: Final = 1.0
 # Rounded rows for each dimension.
 _ROUNDINGS: Final = 3
-# Moves that the most expensive node is worth in `relaxed`.
+# The weight, in moves, of the most expensive node in `relaxed`.
 _GAIN_WEIGHT: Final = 10**6
 
 
@@ -60,7 +60,7 @@ class MoveSums(Sums):
     Parameters
     ----------
     copies : mapping, optional
-        Empty nodes that stand for a number of equal nodes. Their `free` variable counts the unused ones.
+        Empty nodes that each represent several equal nodes. Their `free` variable counts the unused ones.
     pending : bool
         Whether to admit only plans that place every pending pod that has a feasible node.
 
@@ -234,7 +234,7 @@ class MoveSums(Sums):
 
     @cached_property
     def room(self) -> Ints:
-        """What each node offers those who may move, resource by resource, then in slots; (R + 1, N)."""
+        """Each node's capacity for movable pods, by resource and then in slots; (R + 1, N)."""
         problem = self._problem
         free = np.vstack((problem.free_now, problem.slots_now[np.newaxis])).astype(object)
         room: Ints = np.maximum(free, 0)
@@ -286,7 +286,7 @@ class MoveSums(Sums):
                 self._row(model, inside, room, taken)
 
     def _least(self, cls: PodClass, usage: Ints) -> Ints:
-        """What one pod takes at least, staying or moved; (R + 1,)."""
+        """The least usage of one pod, whether it stays or moves; (R + 1,)."""
         held = cls.index in self._asking
         asked = cls.request if held else np.zeros_like(cls.request)
         if cls.served:
@@ -295,7 +295,7 @@ class MoveSums(Sums):
         return np.append(np.minimum(asked, usage).astype(object), int(held))
 
     def _row(self, model: cp_model.CpModel, inside: Bools, room: Ints, taken: int) -> None:
-        """Add the row of one resource: what is not free holds what cannot leave."""
+        """Add one resource's row: the nodes that are not freed must hold all remaining usage."""
         nodes = [n for n in np.flatnonzero(inside & (room > 0)).tolist() if n in self.free]
         spare = int(room[inside] @ self._copies[inside]) - int(taken)
         variables = [self.free[n] for n in nodes]
@@ -341,10 +341,10 @@ class MoveSums(Sums):
             self.goals[tiers.scheduled(level)] = Goal(tiers.scheduled(level), "max", came, 0, came.high)
 
     def _moves_of_admission(self) -> None:
-        """Bound the moves: more pods come than have room now only where others move away.
+        """Bound the moves: admitting more pods than fit now requires moving others.
 
-        On a node where at most P pods of the least request have room now, by its scarcest resource r, a pod
-        that moves away makes room for no more than its usage of r over that request, rounded up.
+        On a node that now fits at most P pods of the smallest request, limited by resource r, a departing pod
+        frees space for at most its usage of r divided by that request, rounded up.
         """
         problem = self._problem
         coming = [problem.classes[index] for index in self._admitted]

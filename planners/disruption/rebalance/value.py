@@ -1,4 +1,4 @@
-"""The tiers of a plan of moves: what its goal gains, then the moves (docs/rebalance.md).
+"""The tiers of a plan of moves: the goal's gain, then the number of moves (docs/rebalance.md).
 
 Nothing here knows the model: the numbers come from the state in which the plan ends.
 """
@@ -39,7 +39,7 @@ def value_of(
     cluster : Cluster
         With the successors among its pending pods.
     end : State
-        Where its steps end.
+        The final state of its steps.
     """
     faults = faults_of_groups(cluster, outcome.placed, outcome.victims)
     return ObjectiveVector(
@@ -50,7 +50,7 @@ def value_of(
 
 
 def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
-    """Return the nodes on which nobody stands in the end who could go elsewhere; bool[N]."""
+    """Return the nodes that end with no pod that could run elsewhere; bool[N]."""
     movers = {*mobility.successors, *mobility.successors.values()}
     if mobility.admits:
         movers.update(cluster.pending)
