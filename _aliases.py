@@ -29,6 +29,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.check": "planners.check",
     "solver.plans.making_room": "planners.comparison.awaited_victims",
     "solver.plans.reopen": "reports.reopen",
+    "solver.plans.device_topology": "reports.device_topology",
     "solver.model.export": "planners.model_export",
     "apply": "planners.apply",
     "solver.regress": "studies.regress",
@@ -225,7 +226,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.rows": "solver.model.sparse_rows",
     "solver.solution": "solver.model.solution",
     "solver.starts": "solver.search.construction",
-    "solver.topology": "solver.plans.topology",
+    "solver.topology": "reports.domains",
     "solver.vector": "solver.plans.objective",
     "solver.violating": "solver.plans.budget_violations",
     "solver.decomposition.base": "solver.engines.base",
@@ -236,6 +237,9 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
+    "solver.plans.topology:topology": "reports.domains:topology",
+    "solver.plans.topology:chosen_key": "reports.domains:chosen_key",
+    "solver.plans.topology:natural": "reports.domains:natural",
     "solver.departures.lagrangian:Prices": "DualValues",
     "solver.columns.type_relaxation:Worth": "Objective",
     "solver.columns.dive:worth": "total_weight",

@@ -107,7 +107,7 @@ def greedy(
 def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.apply.unsteered import cascade_notes
-    from ..solver.plans.topology import topology
+    from ..reports.domains import topology
 
     domains = topology(solved, None if key is True else key) if key else None
     plan = with_preconditions(solved.plan, cluster.snapshot)

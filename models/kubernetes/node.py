@@ -8,6 +8,7 @@ from .base import Bool, Int64, KubeModel, Texts, Timestamp, shared
 from .meta import Condition, KubeObject
 from .quantity import AmountField
 
+HOSTNAME: Final = "kubernetes.io/hostname"
 ZONE: Final = "topology.kubernetes.io/zone"
 """The label of a node's zone."""
 

@@ -25,9 +25,9 @@ from ....framework.rules.affinity import (
 )
 from ....framework.rules.spread import hard_constraints, spread_matches
 from ....models import tiers
+from ....models.kubernetes.node import HOSTNAME
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
-from ....solver.plans.topology import HOSTNAME
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence

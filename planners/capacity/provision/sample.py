@@ -12,7 +12,7 @@ from ....encoders.build import build_problem
 from ....encoders.topology_spread import spread_groups
 from ....framework.rules.affinity import matches_incoming, required_affinity
 from ....framework.rules.spread import hard_constraints, spread_matches
-from ....solver.plans.topology import HOSTNAME
+from ....models.kubernetes.node import HOSTNAME
 from ...packing.exclusion import exclusive_classes
 
 if TYPE_CHECKING:

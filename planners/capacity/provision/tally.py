@@ -15,8 +15,8 @@ import numpy as np
 
 from ....encoders.topology_spread import spread_groups
 from ....framework.rules.spread import hard_constraints
+from ....models.kubernetes.node import HOSTNAME
 from ....solver.local.coupling import conflicts
-from ....solver.plans.topology import HOSTNAME
 from .order import Option, decreasing
 from .sums import amounts
 

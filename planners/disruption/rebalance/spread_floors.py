@@ -14,7 +14,7 @@ from ....encoders.moves import leavers_of
 from ....encoders.topology_spread import spread_groups
 from ....framework.rules.spread import hard_constraints
 from ....framework.vocabulary import names
-from ....solver.plans.topology import HOSTNAME
+from ....models.kubernetes.node import HOSTNAME
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

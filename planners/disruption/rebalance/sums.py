@@ -28,11 +28,11 @@ from ....encoders.terms import Goal, Terms
 from ....framework.rules.spread import hard_constraints
 from ....framework.vocabulary import names
 from ....models import tiers
+from ....models.kubernetes.node import HOSTNAME
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.capacities import capacities_of
 from ....solver.bounds.lp_relaxation import point, relaxed
 from ....solver.bounds.sums import Sums
-from ....solver.plans.topology import HOSTNAME
 from ...packing.exclusion import exclusive_classes
 from .evenness import least_squares
 from .spread_floors import node_limits, spread_floors

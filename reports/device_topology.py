@@ -6,18 +6,18 @@ from collections import defaultdict
 from fractions import Fraction
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.dra.index import device_index
-from ...framework.rules.groups import group_of
-from ...models.topology import SeatedDevice
+from ..framework.dra.index import device_index
+from ..framework.rules.groups import group_of
+from ..models.topology import SeatedDevice
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...framework.dra.devices import Device, DeviceId
-    from ...framework.dra.index import Consumer
-    from ...framework.dra.inventory import Inventory
-    from ...framework.index.cluster import Cluster
-    from ...framework.state.state import State
+    from ..framework.dra.devices import Device, DeviceId
+    from ..framework.dra.index import Consumer
+    from ..framework.dra.inventory import Inventory
+    from ..framework.index.cluster import Cluster
+    from ..framework.state.state import State
 
 Seats = tuple[SeatedDevice, ...]
 

@@ -19,8 +19,8 @@ from support.grouped import rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError
+from kubestow.reports.domains import chosen_key, topology
 from kubestow.solver.api import SolveOptions, solve_greedy_round, solve_round
-from kubestow.solver.plans.topology import chosen_key, topology
 
 OPTIONS = SolveOptions(workers=1)
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")
