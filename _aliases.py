@@ -27,6 +27,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.round_measures": "planners.comparison.round_measures",
     "solver.simulate": "planners.comparison.simulate",
     "solver.check": "planners.check",
+    "solver.certificates": "planners.certificates",
     "solver.plans.making_room": "planners.comparison.awaited_victims",
     "solver.plans.reopen": "reports.reopen",
     "solver.plans.device_topology": "reports.device_topology",

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Unpack, overload
 from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
+from ..planners.certificates.certifier import certify
 from ..solver.failures import collected
 from .arguments import text, whole
 from .builders.pods import PodBuilder
@@ -69,7 +70,7 @@ def solve(
     from ..solver.api import solve_round
 
     options, cluster = (
-        replace(search_options(search, one_round=True), certify=True),
+        replace(search_options(search, one_round=True), certifier=certify),
         weighted(cluster_from(instance), weight_by),
     )
     if export_model is not None:
@@ -167,7 +168,7 @@ def compare(
     from ..planners.comparison.upgrade import upgrade
 
     options, cluster = (
-        replace(search_options(search, one_round=True), certify=True),
+        replace(search_options(search, one_round=True), certifier=certify),
         weighted(cluster_from(instance), weight_by),
     )
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:

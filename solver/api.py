@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from .decomposition.search import RoundResult
+    from .options import Certifier
     from .plans.objective import ObjectiveVector
     from .plans.outcome import Outcome
 
@@ -219,9 +220,9 @@ class _Round:
             progress=found.points if self._options.work_limit is None else (),
         )
         solved = self._finished(best, value, bounds, "optimal", stats, self._start)
-        if self._options.certify and not solved.plan.stats.interrupted:
+        if self._options.certifier and not solved.plan.stats.interrupted:
             with collected() as more, contained():
-                solved = replace(solved, plan=self._certified(solved.plan))
+                solved = replace(solved, plan=self._certified(solved.plan, self._options.certifier))
             errors += more
         notes = (*solved.plan.notes, *errors)
         return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
@@ -241,10 +242,8 @@ class _Round:
         finally:
             self._options, self._start = options, start
 
-    def _certified(self, plan: Plan) -> Plan:
+    def _certified(self, plan: Plan, certifier: Certifier) -> Plan:
         """Add the certificates that are found in a short time."""
-        from .certificates.search import certificates_of
-
         begin, interrupted, found = monotonic(), False, []
         with self._limited():
             limit, spent = self._options.time_limit, monotonic() - self._start
@@ -252,7 +251,7 @@ class _Round:
             if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
                 return plan
             try:
-                found = list(certificates_of(self._cluster, plan, Deadline.after(seconds)))
+                found = list(certifier(self._cluster, plan, Deadline.after(seconds)))
             except KeyboardInterrupt:
                 interrupted = True
         wall = round(plan.stats.wall_seconds + monotonic() - begin, 3)

@@ -12,7 +12,15 @@ from ..models.eviction_limits import EvictionLimits
 from ..models.tiers import PREFERENCES
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ..framework.index.cluster import Cluster
+    from ..models.certificate import Certificate
+    from ..models.plan import Plan
     from ..models.snapshot import Snapshot
+    from .deadline import Deadline
+
+    Certifier = Callable[[Cluster, Plan, Deadline], Iterable[Certificate]]
 
 #: Values of ``--engine``.
 ENGINES = ("local", "dask")
@@ -45,8 +53,8 @@ class SolveOptions:
         Address of a Dask scheduler; None starts a cluster on this machine.
     work_limit : float or None
         Deterministic work units in place of `time_limit`. The search then uses one core of this machine.
-    certify : bool
-        Whether the plan gets certificates of its bounds (docs/certificates.md).
+    certifier : callable or None
+        Finds certificates of the finished plan's bounds (docs/certificates.md).
     limits : EvictionLimits
         Eviction limits; if set, they replace the snapshot's.
     """
@@ -59,7 +67,7 @@ class SolveOptions:
     dask: str | None = None
     tiers: int | None = None
     work_limit: float | None = None
-    certify: bool = False
+    certifier: Certifier | None = None
     limits: EvictionLimits = field(default_factory=EvictionLimits)
 
     def applied_to(self, snapshot: Snapshot) -> Snapshot:

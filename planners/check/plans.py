@@ -9,11 +9,11 @@ from ...framework.measures.weights import placed_weight
 from ...models import tiers
 from ...models.certificate import RELAXATION
 from ...models.tiers import PREFERENCES
-from ...solver.certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import valuate
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
+from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
 from ..diagnosis.why.counting import covering
 from ..diagnosis.why.reasons import Subject, reasons_of
 from .answers import Finding

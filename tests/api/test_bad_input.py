@@ -230,7 +230,7 @@ def test_every_option_of_the_search_has_its_type():
     from kubestow.api.search import TYPES
     from kubestow.solver.options import SolveOptions
 
-    assert {*TYPES, "certify"} == {field.name for field in fields(SolveOptions)}  # operations set certify
+    assert {*TYPES, "certifier"} == {field.name for field in fields(SolveOptions)}  # operations set it
 
 
 def test_the_same_name_in_two_namespaces_or_of_two_kinds_is_right():

@@ -22,10 +22,10 @@ from support.whole_rounds import tiny_wholes
 import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import require_supported
+from kubestow.planners.certificates import relaxation
+from kubestow.planners.certificates.search import certificates_of
+from kubestow.planners.certificates.verifier import cost_of
 from kubestow.solver.api import SolveOptions, solve_round
-from kubestow.solver.certificates import relaxation
-from kubestow.solver.certificates.search import certificates_of
-from kubestow.solver.certificates.verifier import cost_of
 from kubestow.solver.deadline import Deadline
 
 FULL = ks.cluster(

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.certificate import Case, Certificate
-from ..bounds import integer_program
-from ..bounds.trivial import trivial_bound
+from ...solver.bounds import integer_program
+from ...solver.bounds.trivial import trivial_bound
 from .program import Row
 from .rounding import SCALE, units, victims_in
 from .verifier import Verifier, certifiable, cost_of
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.vocabulary.arrays import Ints
     from ...models.plan import Plan, Tier
+    from ...solver.deadline import Deadline
     from ..backends.lp import Floats
-    from ..deadline import Deadline
 
 _MOST_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
