@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
@@ -49,42 +48,22 @@ class LexicographicResult:
 
 
 def solve_lexicographic(
-    model: cp_model.CpModel,
-    goals: Sequence[Goal],
-    options: SolveOptions,
-    until: Deadline,
-    *,
-    hint: Sequence[int] = (),
-    gap: float = 0.0,
-    work: float = math.inf,
+    model: cp_model.CpModel, goals: Sequence[Goal], options: SolveOptions, until: Deadline
 ) -> LexicographicResult:
-    """Optimise the goals in order, fixing each at its optimum in the model before the next.
-
-    Parameters
-    ----------
-    hint : sequence of int
-        Initial values of the first variables.
-    gap : float
-        Relative gap accepted for each goal. If it is positive, `bounds` are not proven.
-    work : float
-        Deterministic time limit for each goal. If it is set, one worker searches.
-    """
+    """Optimise the goals in order, fixing each at its optimum in the model before the next."""
     found = LexicographicResult()
-    runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)] if work == math.inf else [(1, 1.0)]
+    runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)]
     for goal in goals:
         if until.expired or found.interrupted:
             return found
         expression, maximize = goal.terms.expression(), goal.sense == "max"
         (model.maximize if maximize else model.minimize)(expression)
         model.clear_hints()  # type: ignore[no-untyped-call]
-        start = hint if found.solution is None else found.solution
+        start = found.solution or ()
         model.proto.solution_hint.vars.extend(range(len(start)))
         model.proto.solution_hint.values.extend(start)
         for workers, share in runs:
             solver = cpsat.new_solver(replace(options, workers=workers), share * until.remaining)
-            if work < math.inf:
-                solver.parameters.max_deterministic_time = work
-            solver.parameters.relative_gap_limit = gap
             result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")
             if result.interrupted or result.optimal or result.infeasible:
                 break

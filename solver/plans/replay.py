@@ -144,7 +144,7 @@ def _fault_of_step(
     """Return why a step is invalid in a state, or an empty string if it is valid."""
     match move:
         case Deallocate(claim):
-            return _fault_of_deallocation(cluster, state, claim_keys(cluster)[claim])
+            return _fault_of_deallocation(state, claim_keys(cluster)[claim])
         case Bind(pod, node):
             if pod not in pending or state.node_of[pod] >= 0:
                 return f"binds {cluster.pods[pod].key}, which is not pending"
@@ -169,7 +169,7 @@ def _fault_of_binding(
     return f"binds {key} to {cluster.node_names[node]} with {refused}" if refused else ""
 
 
-def _fault_of_deallocation(cluster: Cluster, state: State, claim: str) -> str:
+def _fault_of_deallocation(state: State, claim: str) -> str:
     """Return why a claim may not be deallocated, or an empty string if it may."""
     if state.claims is None or claim not in state.claims.allocations:
         return f"deallocates {claim}, which is not allocated"
