@@ -17,6 +17,8 @@ TERMINAL_PACE = (1.0, 0.5)
 #: The same if stderr is not a terminal, so that only long runs log progress.
 PLAIN_PACE = (15.0, 15.0)
 
+#: Seconds without an update after which a phase may have ended, since phases do not report their end.
+STALE_AFTER: Final = 5.0
 
 _MIB: Final = 1 << 20
 
@@ -69,7 +71,7 @@ class ProgressReport:
     Parameters
     ----------
     file : text stream
-        If to write, usually stderr.
+        The output, usually stderr.
     pace : tuple of float, optional
         Seconds before the first line and between lines.
     """
@@ -78,7 +80,7 @@ class ProgressReport:
         self._console = console(file)
         usual = TERMINAL_PACE if self._console.is_terminal else PLAIN_PACE
         self._pace = usual if pace is None else pace
-        self._latest: Progress | Step | None = None
+        self._latest: tuple[Progress | Step | None, float] = None, time.monotonic()
         self._done = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
 
@@ -96,11 +98,11 @@ class ProgressReport:
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress of the search."""
-        self._latest = progress
+        self._latest = progress, time.monotonic()
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
         """Record the progress of a phase."""
-        self._latest = Step(phase, done, total)
+        self._latest = Step(phase, done, total), time.monotonic()
 
     def _write(self) -> None:
         first, between = self._pace
@@ -114,20 +116,31 @@ class ProgressReport:
             self._repeat(between, self._console.print, start)
 
     def _repeat(self, between: float, show: Callable[[Text], None], start: float) -> None:
-        show(Text(describe(self._latest, time.monotonic() - start)))
+        show(self._line(start))
         while not self._done.wait(between):
-            show(Text(describe(self._latest, time.monotonic() - start)))
+            show(self._line(start))
+
+    def _line(self, start: float) -> Text:
+        (progress, updated), now = self._latest, time.monotonic()
+        return Text(describe(progress, now - start, now - updated))
 
 
-def describe(progress: Progress | Step | None, seconds: float) -> str:
-    """Format the elapsed time with the phase, or with the tier, incumbent, bound and gap."""
+def describe(progress: Progress | Step | None, seconds: float, age: float = 0.0) -> str:
+    """Format the elapsed time with the phase, or with the tier, incumbent, bound and gap.
+
+    `age` is the seconds since the update. An old phase or tier name is not presented as the current one.
+    """
     if progress is None:
         return f"{seconds:.0f} s  starting"
     if isinstance(progress, Step):
+        if age > STALE_AFTER:
+            return f"{seconds:.0f} s  working (last step: {Step(progress.phase)})"
         return f"{seconds:.0f} s  {progress}"
     known = [
         f"{name} {value}"
         for name, value in (("best", progress.incumbent), ("bound", progress.bound), ("gap", progress.gap))
         if value is not None
     ]
+    if not known and age > STALE_AFTER:
+        return f"{seconds:.0f} s  searching"
     return f"{seconds:.0f} s  {progress.tier}" + (": " + ", ".join(known) if known else "")

@@ -62,6 +62,13 @@ def test_a_step_tells_how_much_of_what_is_done(step, words):
     assert describe(step, 12.0) == f"12 s  {words}"
 
 
+def test_an_old_update_is_not_shown_as_current():
+    step = Step("finding classes: classes", 82, 83)
+    assert describe(step, 60.0, age=50.0) == "60 s  working (last step: finding classes)"
+    assert describe(Progress("desiredCount", "min", None, None, 1.0), 60.0, age=50.0) == "60 s  searching"
+    assert describe(NEWS, 60.0, age=50.0) == describe(NEWS, 60.0)
+
+
 def test_a_watched_step_is_written():
     file = Ear()
     with ProgressReport(file, pace=(0.0, 0.001)) as progress:
