@@ -45,7 +45,7 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
         "new pods equal the old ones, as the input lacks their controller": (
             pod for pod in seen if not owners.template(pod)
         ),
-        "new pods get the current template and what admission added before": filter(owners.template, seen),
+        "new pods get the current template plus earlier admission changes": filter(owners.template, seen),
         "no admission webhook changes or rejects the new pods": unseen,
         "the runtime has no overhead or node selector, as the input lacks its class": (
             pod for pod in unseen if pod.spec.runtime_class_name not in runtimes

@@ -95,12 +95,12 @@ def solve_round(
     after: SolvedRound | None = None,
     like: Cluster | None = None,
 ) -> SolvedRound:
-    """Solve a round as `solve` does, for callers that go on with more than the plan.
+    """Solve a round as `solve` does, also returning the cluster and final state.
 
     Parameters
     ----------
     waited : float
-        The seconds that it took to read it; they are in `stats.wall_seconds`, not in the time limit.
+        Seconds spent loading the input; they count in `stats.wall_seconds`, not in the time limit.
     known : Outcome, optional
         An admissible starting plan, used if it is better than greedy's.
     after : SolvedRound, optional
@@ -120,7 +120,7 @@ def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
 def solve_greedy_round(
     snapshot: Snapshot, prefer: str = "none", *, watch: ProgressListener = unwatched, waited: float = 0.0
 ) -> SolvedRound:
-    """Run the greedy baseline as `solve_greedy` does, for callers that go on with more than the plan."""
+    """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state."""
     return _Round(snapshot, SolveOptions(prefer=prefer), watch, waited).greedy()
 
 

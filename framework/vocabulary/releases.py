@@ -28,14 +28,14 @@ if TYPE_CHECKING:
 class BalancedAllocation(Enum):
     """The quantity that NodeResourcesBalancedAllocation scores."""
 
-    SHARES = "how even the node's shares are with the pod there"
-    CHANGE = "how much evener the pod makes them, 50 to 100"
+    SHARES = "the balance of the node's resource usage with the pod"
+    CHANGE = "the change in that balance, scaled from 50 to 100"
 
 
 class ImageVolumes(Enum):
     """How ImageLocality treats image volumes."""
 
-    IGNORED = "not at all"
+    IGNORED = "no"
     SUMMED = "in the sum of sizes"
     AS_CONTAINERS = "in the sum of sizes and its upper limit"
 

@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-_READ: Final = "`kubestow solve`, `compare`, `explain --why`, `drain` or `rebalance`"
+_READ: Final = (
+    "`kubestow solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision --consolidate`"
+)
 
 _UNREAD: Final = {
     "suggest": {"answers", "othersMayWait"},
@@ -43,12 +45,12 @@ def instance_of(document: Mapping[str, Any]) -> str | None:
 
 
 def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
-    """Check the claims in a document of `solve`, `compare`, `explain --why`, `drain` or `rebalance`.
+    """Check the claims in the output of a supported command (`_READ`).
 
     Raises
     ------
     KubestowError
-        If it is none of these.
+        If the document is of another command, or invalid.
     """
     if "answer" in document:
         return check_answer(_limited_answer(snapshot, document), document)

@@ -19,7 +19,7 @@ LOOK_UP = 0.1
 
 
 def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[T, bool]:
-    """Do some work and return its result, and whether Ctrl-C came meanwhile.
+    """Run `work`; return its result and whether Ctrl-C was received.
 
     Parameters
     ----------

@@ -29,13 +29,7 @@ if TYPE_CHECKING:
 
 
 class ClaimStatuses:
-    """Writes `status.allocation`.
-
-    Parameters
-    ----------
-    cluster : Cluster
-        A cluster whose plan allocates devices.
-    """
+    """Writes `status.allocation` for a cluster whose plan allocates devices."""
 
     def __init__(self, cluster: Cluster) -> None:
         index = device_index(cluster)

@@ -39,7 +39,6 @@ def objects_of(
 
     Parameters
     ----------
-    cluster : Cluster
     steps, moves : sequence
         The plan's steps, and the same in indices.
     violating : collection of str

@@ -52,11 +52,11 @@ class _Choices:
 
     @cached_property
     def master(self) -> DomainMaster:
-        """The model by domains."""
+        """The master problem over domains."""
         return self._make()
 
     def model(self, *, proven: bool | None = None) -> cp_model.CpModel:
-        """Copy the model with its cuts; `proven` selects only the proven cuts or all of them."""
+        """Copy the model with all cuts, only the proven ones (`proven=True`), or none (`proven=False`)."""
         model = self.master.model.clone()
         out = [*self.refuted, *self.undecided] if proven is None else self.refuted if proven else []
         for together in out:

@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 
 
 def improve(run: TierRun, until: Deadline, stall_limit: float = math.inf) -> None:
-    """Improve the best plan until the deadline, or until too many steps in a row bring nothing.
+    """Improve the best plan until the deadline, or until the search stalls.
 
     Parameters
     ----------
     stall_limit : float
-        Steps without an improvement in a row that are too few to stop.
+        The search does not stop before this many consecutive steps without improvement.
     """
     state = run.state
     goals = [n for n in run.group if n in state.model.goals]

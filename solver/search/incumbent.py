@@ -39,14 +39,7 @@ class _Bound:
 
 
 class Incumbent:
-    """The best plan of a round that is known, and the bounds of its tiers.
-
-    Attributes
-    ----------
-    best : Outcome
-    valuation : ObjectiveVector
-        Of `best`.
-    """
+    """A round's `best` known plan, its `valuation`, and the bounds of its tiers."""
 
     def __init__(self, cluster: Cluster, best: Outcome, valuation: ObjectiveVector) -> None:
         self._cluster = cluster

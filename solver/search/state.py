@@ -247,12 +247,12 @@ class SearchState:
         return any(self.value(name) != value for name, value in self.held)
 
     def reopen(self, k: int) -> int:
-        """Hold the tiers at the best plan's values, as far as it is no worse there.
+        """Fix the tiers at the best plan's values, down to the first one in which it is worse.
 
         Returns
         -------
         int
-            The tier to go on with: the k-th, or the first tier held in which the best plan is worse.
+            The tier to continue with: the k-th, or the first fixed tier in which the best plan is worse.
         """
         cost, value_of = self.incumbent.cost, self.value
         held = enumerate(self.held)
@@ -274,7 +274,7 @@ class SearchState:
     # -- plans and bounds --
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Value an admissible outcome, and keep it, after a replay, if it is the best so far.
+        """Evaluate an admissible outcome; if it is the best so far, replay and keep it.
 
         Parameters
         ----------

@@ -28,13 +28,7 @@ def bound_open_tiers(pools: PoolRelaxation, incumbent: Incumbent, until: Deadlin
 
 
 class SumBounds:
-    """Bounds of the tiers of one problem.
-
-    Attributes
-    ----------
-    interrupted : bool
-        Whether Ctrl-C ended one.
-    """
+    """Aggregate relaxation bounds of a problem's tiers; `interrupted` is set if Ctrl-C ended a solve."""
 
     def __init__(self, problem: Problem, options: SolveOptions) -> None:
         self._problem, self._options = problem, options

@@ -6,7 +6,7 @@ from support.builders import cluster, node, pod
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade
 
-# 1.34 scores how even a node is with the pod, 1.36 how much evener the pod makes it.
+# 1.34 scores a node's resource balance with the pod, 1.36 the change in that balance.
 EVEN = [
     node("a", cpu="10", memory="10Gi"),
     node("b", cpu="10", memory="10Gi"),
