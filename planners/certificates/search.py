@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.vocabulary.arrays import Ints
     from ...models.plan import Plan, Tier
+    from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline
-    from ..backends.lp import Floats
 
 _MOST_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
