@@ -34,8 +34,8 @@ FIRST: Final = 16
 #: The most pods of copies that are tried: the supported size of a Kubernetes cluster.
 MOST_PODS: Final = 150_000
 
-# The share of the time in which pods of gangs are counted at first: a bound that allows for part of one more
-# gang is proof enough, and the search would go on to close the gap.
+# The share of the time for the first count of gang pods. A bound that allows only part of one more gang is
+# already a proof, but the search would continue to close the gap.
 _GANG_SHARE: Final = 0.1
 
 # The share of the time that is left for plain pods in place of gangs.
@@ -55,11 +55,11 @@ class FitOptions:
     Attributes
     ----------
     most : int or None
-        Copies that are enough; None for as many as fit.
+        The number of copies at which to stop; None for as many as fit.
     evict : bool
         Whether pods may be evicted, within the limits of the search.
     ignore_pending : bool
-        Whether the pods that wait are left out.
+        Whether pending pods are ignored.
     """
 
     most: int | None = None
@@ -84,7 +84,7 @@ def fit(
     search : SolveOptions
         `time_limit` is for everything.
     waited : float
-        Seconds that it took to read the input.
+        Seconds spent loading the input.
 
     Raises
     ------

@@ -37,7 +37,7 @@ class PlainPods:
     ----------
     plan : Plan
     known : Outcome or None
-        A plan of the round with gangs that is made of it.
+        The plan with gangs that was derived from it.
     """
 
     plan: Plan

@@ -48,7 +48,7 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     while True:
         try:
             while not (found or failed):
-                # a signal that another thread takes does not wake this one: look up now and then
+                # Poll, because a signal delivered to another thread does not wake this one.
                 done.acquire(timeout=LOOK_UP)
             break
         except KeyboardInterrupt:
@@ -83,7 +83,7 @@ def on_interrupt(stop: Callable[[], None]) -> Iterator[None]:
 
 
 def run_to_the_end(work: Callable[[], T]) -> tuple[T, bool]:
-    """Do some short work and return its result, and whether Ctrl-C came meanwhile.
+    """Run short work to its end; return its result and whether Ctrl-C was received.
 
     Raises
     ------

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def trivial_bound(cluster: Cluster, name: str) -> int:
-    """Return a bound of a tier: all pods that wait, the most points, or no cost."""
+    """Return a tier's trivial bound: all pending pods, the maximum score, or zero cost."""
     if name == tiers.SCORES:
         return most_points(cluster)
     if name == tiers.KEPT:

@@ -3,7 +3,7 @@
 A cell is a set of nodes that share all coarse topology domains. With y[k,z] pods of class k in cell z:
 
     maximise Σ weight_k·y[k,z]
-    Σ_{classes k alike} y[k,z] <= Σ_{nodes n of z} open[n]
+    Σ_{equivalent classes k} y[k,z] <= Σ_{nodes n of z} open[n]
     the rows of these constraints (`encoders.topology_spread`), a cell as one node of it
 
 Differences within a cell are left to the filters, so the quotas are neither a plan nor a bound. Source:

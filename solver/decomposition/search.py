@@ -14,11 +14,11 @@ once and not only in the first; and the union of plans no worse than greedy's pa
 **Violating victims.** The set that makes the vector best is chosen for the whole round; a budget that could
 be exceeded lies in one part, the others allow everything, so the best set is the union of the parts' best.
 
-**Bounds.** A bound of a tier holds given the values of the tiers above. While every part has proven the tiers
-above, a plan of the round with these values has the proven value in each part (none can be better, so none
-may be worse), the parts' bounds hold for it, and their sum is a bound. After the first tier that some part
-has not proven this is no longer so: one part might do worse than it did here and another better. From there
-on only bounds that hold for every plan add up: the trivial bound of the tier in each part's model.
+**Bounds.** A tier's bound is conditional on the values of the higher tiers. If every part has proven those, a
+plan of the round with these values has the proven value in each part (none can be better, so none may be
+worse). The parts' bounds then apply, and their sum is a bound. This fails after the first tier that some part
+has not proven, since one part could trade value with another. From there on only unconditional bounds are
+added: the tier's trivial bound in each part's model.
 """
 
 from __future__ import annotations

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Component:
-    """Classes and victim classes, by index, whose filters look at each other.
+    """Classes and victim classes, by index, whose filters depend on each other.
 
-    `choosing` says whether some filter also looks at a family's own variables: which devices were chosen.
+    `choosing` is set if a filter also depends on a family's own variables, such as the chosen devices.
     """
 
     classes: frozenset[int]

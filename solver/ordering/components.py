@@ -41,7 +41,7 @@ class Relations:
         self.component_of_victim = {v: k for k, comp in enumerate(self.components) for v in comp.victims}
 
     def carries(self, cls: PodClass) -> bool:
-        """Whether the class's own filters look at other pods."""
+        """Whether the class's own filters depend on other pods."""
         return cls.index in self._carriers
 
     def supports(self, victim: VictimClass) -> bool:
@@ -81,5 +81,5 @@ def _is_heedless(problem: Problem, cls: PodClass) -> bool:
 
 
 def relations_of(problem: Problem) -> Relations:
-    """Return a problem's relations, computed the first time they are asked for."""
+    """Return a problem's relations, computed on first use."""
     return problem.memo("relations", lambda: Relations(problem))

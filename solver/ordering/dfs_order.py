@@ -59,7 +59,7 @@ class DfsOrder:
         self._victims = [
             v for v in sorted(assignment.victims) if context.victim_class[v].index in component.victims
         ]
-        # A victim that only spread constraints look at is of no use once it is marked.
+        # A victim that only spread constraints count has no effect once it is marked.
         self._idle = {v for v in self._victims if not context.relations.supports(context.victim_class[v])}
         self._gangs = Gangs(context.cluster, assignment.placed)
         self._outside: dict[int, list[int]] = {}

@@ -73,7 +73,7 @@ class Sequencer:
         return self._as_a_whole(assignment, partial, deadline)
 
     def _place_at_last(self, pod: int) -> tuple[bool, int]:
-        """Sort key of a pod that no filter looks at: heedless classes last, otherwise queue order."""
+        """Sort key of a pod that no filter counts: heedless classes last, otherwise queue order."""
         context = self.context
         return context.class_of[pod].index in context.relations.heedless, context.rank[pod]
 

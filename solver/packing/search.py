@@ -124,5 +124,5 @@ class Packing:
             effort *= self.params.more_fillings
 
     def tried(self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int) -> bool:
-        """Whether a plan was looked for with these arguments."""
+        """Whether these arguments were already tried."""
         return self._tries[(*held, *names, effort)] > 0

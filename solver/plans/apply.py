@@ -50,9 +50,9 @@ def devices_for(
 
 
 def devices_lacking(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]:
-    """Return the claims that get devices with a pod: its own without any, last the one made up for it.
+    """Return the claims that binding a pod allocates: its unallocated ones, then the generated one.
 
-    Whether a claim is made up for its extended resources depends on the node; without devices there is none.
+    A claim for extended resources is generated only on some nodes, and never without devices.
     """
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
@@ -73,7 +73,7 @@ def fits(
 def refused_devices(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> str:
-    """Return which of the devices that a pod brings the allocator could not choose now; empty if none."""
+    """Return which of a pod's chosen devices the allocator could not choose now; empty if none."""
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return ""

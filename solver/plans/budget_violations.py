@@ -103,7 +103,7 @@ def _choose(
 def in_turn(
     charges: Iterable[Charge], allowed: Sequence[int], violating: frozenset[int] = frozenset()
 ) -> Iterator[tuple[Charge, tuple[int, ...]]]:
-    """Ask the eviction API for one victim after the other: yield each with the budgets that refuse it.
+    """Simulate the Eviction API in order: yield each victim with the budgets that refuse it.
 
     A victim that is refused, or violates anyway, draws on no budget.
     """
@@ -117,7 +117,7 @@ def in_turn(
 
 
 def _apart(over: Mapping[int, int], kinds: Iterable[VictimKind]) -> list[dict[int, int]]:
-    """Divide the exceeded budgets into those that no victim ties to each other."""
+    """Partition the exceeded budgets into components that share no victim."""
     together = {b: {b} for b in over}
     for budgets, _ in kinds:
         joined = set().union(*(together[b] for b in budgets))

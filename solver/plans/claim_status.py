@@ -39,7 +39,7 @@ class ClaimStatuses:
         self._newest: Mapping[DeviceId, Device] = newest_devices(index)
 
     def allocation(self, asked: DeviceClaim, allocation: Allocation) -> dict[str, Any]:
-        """Write an allocation of a claim that asks for something."""
+        """Write the allocation of a claim that has requests."""
         taken = {result.request for result in allocation.results}
         wants = {name: want for name, want in _wants(asked) if name in taken}
         results = []

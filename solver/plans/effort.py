@@ -41,12 +41,11 @@ _SAMPLE: Final = 256
 _ROUNDS: Final = 4
 _SHARE: Final = 2.25
 
-# The share of greedy's placed pods that a plan may place besides, at the expense of others: of 30,001 pods
-# greedy placed 8,037 and the best plan 8,448; with all that wait taken to be placed, 7.5 s were kept back
-# for 2.8.
+# Additional pods that a plan may place by displacing others, as a share of greedy's placed pods. Assuming
+# that all pending pods are placed would reserve far too much time.
 _EXCHANGED: Final = 0.1
 
-# The share of greedy's processor time after which no other pod that is left out is asked about.
+# The share of greedy's CPU time after which no more unscheduled pods are sampled.
 _ASKING: Final = 0.01
 
 
@@ -100,17 +99,17 @@ def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Spent) -> floa
 
 
 def _left_out(cluster: Cluster, outcome: Outcome, step: float, greedy: Spent) -> float:
-    """Estimate the processor time for the pods that greedy left out, at so much a pod that is placed."""
+    """Estimate the CPU time for greedy's unscheduled pods, given the cost of one placed pod."""
     if len(outcome.placed) == len(cluster.pending):
         return 0.0
     end = end_state(cluster, outcome)
-    # In the plan each is placed or asked why, not both.
+    # Each is either placed or explained in the plan, never both.
     placed = step * _placed_besides(cluster, outcome, end)
     return max(placed, _reasons(cluster, outcome, end, greedy.processor))
 
 
 def _placed_besides(cluster: Cluster, outcome: Outcome, end: State) -> int:
-    """Estimate how many of the pods that greedy left out a plan may place.
+    """Estimate how many of greedy's unscheduled pods a plan may place.
 
     The estimate is the number that fit, on average, into the total capacity that greedy leaves free, plus a
     tenth of the pods it placed, since each may be replaced by several smaller ones.
@@ -124,7 +123,7 @@ def _placed_besides(cluster: Cluster, outcome: Outcome, end: State) -> int:
 
 
 def _reasons(cluster: Cluster, outcome: Outcome, end: State, greedy: float) -> float:
-    """Estimate the processor time that it takes to say why pods are left out, from some of their kinds.
+    """Estimate the CPU time to explain the unscheduled pods, from a sample of their kinds.
 
     It is no more than greedy took to find that out of as many pods.
     """

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ...models.plan import Step
 
 EXTENDED = "-extended-resources"
-"""How the key of a claim that is made for a pod's extended resources ends."""
+"""The key suffix of a claim that is generated for a pod's extended resources."""
 
 
 def objects_of(

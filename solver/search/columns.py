@@ -166,7 +166,7 @@ def _fill(state: SearchState, search: ColumnSearch, until: Deadline, share: floa
 
 
 def _bind(state: SearchState, search: ColumnSearch, filled: Sequence[Filled], until: Deadline) -> bool:
-    """Offer plans with the pods that constraints let into filled nodes; return whether one is better."""
+    """Offer plans with the pods whose constraints allow the filled nodes; return whether one is better."""
     before = state.incumbent.valuation.costs
     problem, weights = state.problem, search.weights
     assert weights is not None, "filled nodes are worth something"
@@ -187,7 +187,7 @@ def _values(state: SearchState) -> dict[int, int]:
 
 
 def _tell(state: SearchState, bounds: Mapping[int, int]) -> None:
-    """Record bounds that hold of plans with no fewer pods of higher priorities than the best one has."""
+    """Record bounds that are valid for plans with at least the best plan's higher-priority pods."""
     for k, tier in enumerate(state.incumbent.valuation.tiers):
         for level, bound in bounds.items():
             if tier.name == tiers.scheduled(level):

@@ -74,8 +74,8 @@ class DomainRelaxation:
 
     def __post_init__(self) -> None:
         self._masters = [_Choices(make) for make in domain_masters(self.problem)]
-        # A domain was too small without evictions, and by itself. Without victims, and without filters that
-        # look at other pods, that holds in every plan.
+        # A domain alone was too small without evictions. If there are no victims and no filters that depend
+        # on other pods, that is true in every plan.
         self._for_good = not self.problem.victims and not relations_of(self.problem).components
 
     @property
@@ -318,7 +318,7 @@ def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
 
 
 def _sharing(master: DomainMaster, chosen: list[tuple[int, int]]) -> list[list[tuple[int, int]]]:
-    """Divide (group, domain) pairs into those whose domains share nodes, directly or by others."""
+    """Partition (group, domain) pairs into components whose domains share nodes."""
     found: list[tuple[np.ndarray, list[tuple[int, int]]]] = []
     for pair in chosen:
         nodes, pairs = master.nodes(*pair), [pair]

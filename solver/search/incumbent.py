@@ -33,7 +33,7 @@ class _Bound:
     given: tuple[int, ...]
 
     def covers(self, costs: Sequence[int]) -> bool:
-        """Whether it holds of every plan that exceeds none of these costs of the first tiers."""
+        """Whether the bound is valid for every plan that exceeds none of these costs of the first tiers."""
         given = self.given
         return len(given) <= len(costs) and all(map(le, costs, given))
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def pack_once(run: TierRun) -> None:
-    """Try once, with little effort, to pack a tier of placed pods to its bound and those below to theirs."""
+    """Make one quick attempt to pack a placement tier, and those below it, to their bounds."""
     names = _names(run)
     if names and run.state.filling.worthwhile:
         until = run.until.fraction(run.params.packing_share)
@@ -23,7 +23,7 @@ def pack_once(run: TierRun) -> None:
 
 
 def pack(run: TierRun) -> None:
-    """Look for a plan that attains the bound of a tier of placed pods, or is better than the best one."""
+    """Search for a plan that attains a placement tier's bound, or beats the best plan."""
     state, params = run.state, run.params
     names = _names(run)
     if not names or not state.filling.worthwhile:
@@ -78,7 +78,7 @@ def count_nodes(run: TierRun) -> None:
 
 
 def _names(run: TierRun) -> Sequence[str]:
-    """Return a tier of placed pods and those below, down to the last such tier; none for another one."""
+    """Return the tiers from this placement tier down to the last one; empty for any other tier."""
     state = run.state
     every = [tier.name for tier in state.incumbent.valuation.tiers]
     placing = {tiers.scheduled(level) for level in state.problem.levels}.intersection(every)

@@ -80,5 +80,5 @@ DEFAULT: Final = SearchParams()
 
 
 def default_params() -> SearchParams:
-    """Return the parameters of a search that is given none."""
+    """Return the default search parameters."""
     return DEFAULT

@@ -91,7 +91,7 @@ def search_to_the_end(run: TierRun) -> None:
 
 
 def search_for_a_share(run: TierRun) -> None:
-    """Search a large model as a whole for a share of the time left, a huge one not at all."""
+    """Search a whole large model for a share of the remaining time; skip a huge one."""
     if run.state.model.variables <= run.params.huge_model:
         _search_whole(run, run.until.fraction(run.params.large_whole_share))
 
@@ -180,7 +180,7 @@ def _search(run: TierRun, seconds: float, workers: int) -> SearchResult:
 
 
 def _settle_all(run: TierRun, solution: Solution) -> None:
-    """Settle the tiers, whose best values, in their order, are those of a solution.
+    """Settle the tiers at a solution's values, which are lexicographically optimal.
 
     They stay open if the decoded plan changed a higher tier.
     """

@@ -1,4 +1,4 @@
-"""State shared by all phases of a search: the incumbent, the tiers held, and the models made for them."""
+"""State shared by all phases of a search: the incumbent, the fixed tiers, and their models."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Decoded(Enum):
     """The result of decoding a solution of the model into a plan."""
 
     ATTAINED = auto()
-    """The plan attains the solution's values of the tiers asked for."""
+    """The plan attains the solution's values in the requested tiers."""
     FELL_SHORT = auto()
     EXCLUDED = auto()
     """No order exists, and a nogood excludes the solution."""
@@ -65,7 +65,7 @@ class SearchState:
     Attributes
     ----------
     start, deadline : float, Deadline
-        Begin and end of the search, on the monotonic clock.
+        Start and end of the search, on the monotonic clock.
     incumbent : Incumbent
         The best plan and the bounds.
     held : list of (str, int)
@@ -110,7 +110,7 @@ class SearchState:
             if tier.name not in PREFERENCES:
                 self.incumbent.tell(tier.name, self.trivial_bound(tier.name))
 
-    # -- models, made on first use with the tiers held so far --
+    # -- models, built on first use with the tiers fixed so far --
 
     @cached_property
     def sum_bounds(self) -> SumBounds:
@@ -179,7 +179,7 @@ class SearchState:
         return self.deadline.remaining
 
     def end(self) -> None:
-        """Begin nothing more."""
+        """Prevent further steps from starting."""
         self.deadline = min(self.deadline, Deadline.after(0))
 
     def value(self, name: str) -> int:
@@ -243,7 +243,7 @@ class SearchState:
         self.report(name, value, self.bound(name))
 
     def moved(self) -> bool:
-        """Whether the best plan is better in some tier held, and maybe worse in those below."""
+        """Whether the best plan has improved a fixed tier, possibly at the expense of lower ones."""
         return any(self.value(name) != value for name, value in self.held)
 
     def reopen(self, k: int) -> int:
@@ -295,7 +295,7 @@ class SearchState:
         self.validation_seconds = monotonic() - start
 
     def tell(self, name: str, bound: int, held: Sequence[tuple[str, int]] | None = None) -> None:
-        """Record a bound that holds given values of the tiers above; by default, those that are held."""
+        """Record a bound that is conditional on the higher tiers' values; by default, the fixed ones."""
         self.incumbent.tell(name, bound, self.costs_of(self.held if held is None else held))
 
     def costs_of(self, values: Sequence[tuple[str, int]]) -> tuple[int, ...]:
@@ -311,7 +311,7 @@ class SearchState:
             self.tell(name, bound, held)
 
     def held_costs(self) -> tuple[int, ...]:
-        """Return the values of the tiers held, as costs."""
+        """Return the values of the fixed tiers, as costs."""
         return self.costs_of(self.held)
 
     def hint(self, goals: Sequence[str]) -> None:

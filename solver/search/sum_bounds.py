@@ -1,4 +1,4 @@
-"""Bounds of tiers from rows summed over the nodes: no model node by node is made for them."""
+"""Tier bounds from the aggregate relaxation, which needs no per-node model."""
 
 from __future__ import annotations
 

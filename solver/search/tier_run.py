@@ -32,7 +32,7 @@ class TierRun:
     large : bool
         Whether the model counts as large.
     settled : bool
-        Whether all tiers of the group are proven, and held.
+        Whether all tiers of the group are proven and fixed.
     """
 
     state: SearchState
@@ -74,7 +74,7 @@ class TierRun:
     ) -> TierRun:
         """Begin a run of a large round through the phases that need no model.
 
-        They look at all tiers of costs together, so that no time is kept for those below.
+        They treat all cost tiers together, so no time is reserved for the lower ones.
         """
         costs = {tier.name for tier in state.incumbent.valuation.tiers if tier.sense == "min"}
         last = all(name in costs or state.closed(name) for name in names[k:])
@@ -108,7 +108,7 @@ class TierRun:
 
 
 def _seconds(state: SearchState) -> float:
-    """Return the seconds left, without those kept to put the last solution in order."""
+    """Return the remaining seconds, minus the reserve for ordering the last solution."""
     params = state.params
     spare = min(params.max_order_reserve, params.order_reserve_share * state.options.time_limit)
     return max(state.seconds_left - spare, 0.0)

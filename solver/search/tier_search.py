@@ -7,8 +7,8 @@
        model (`solver.search.phases`). Their solutions are decoded and put in order. A solution without an
        order is excluded by a lazy cut. If no order is found in time, the pods that can be bound are, and the
        bound of the necessary conditions stays.
-    3. Hold the tier at a value that a plan attains, go on with the next. A better plan that breaks a value
-       held opens the tiers from there on again.
+    3. Fix the tier at a value that a plan attains, and continue with the next. A better plan that changes a
+       fixed value reopens the tiers from that one on.
 
 Source: docs/algorithms.md.
 """
@@ -99,7 +99,7 @@ class Search:
         return {name: (bound, bound == self.state.value(name)) for name, bound in self.bounds.items()}
 
     def trivial_bounds(self) -> dict[str, int]:
-        """Bound of each tier that holds of every plan."""
+        """Each tier's unconditional bound."""
         return {tier.name: self.state.trivial_bound(tier.name) for tier in self.valuation.tiers}
 
     def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
@@ -172,7 +172,7 @@ class Search:
             pass
 
     def _add_up_open(self) -> None:
-        """Bound the open tiers by sums once more, given the best plan's values above.
+        """Bound the open tiers by the aggregate relaxation again, given the best plan's higher tiers.
 
         This gets a short grace period after the deadline; after Ctrl-C, only if the relaxation is already
         built. A small model that was searched gives tighter bounds itself.
@@ -228,7 +228,7 @@ class Search:
                 state.incumbent.tell(tier.name, found[tier.name], costs[:k])
 
     def _solve(self, names: Sequence[str], k: int) -> int:
-        """Search the tiers from the k-th on that go together; return how many are settled.
+        """Search the group of tiers that starts at the k-th; return how many are settled.
 
         That is zero if the best plan changed a fixed tier, which must first be fixed at its new value.
         """

@@ -51,7 +51,7 @@ def consolidate(
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
 ) -> Consolidation:
-    """Find which nodes to buy and which to return so that all that runs and waits costs least.
+    """Find the nodes to add and remove so that all running and pending pods fit at the lowest price.
 
     Parameters
     ----------
@@ -66,7 +66,7 @@ def consolidate(
     begin : callable
         Called with a description of each step as it begins.
     waited : float
-        Seconds that it took to read the input.
+        Seconds spent loading the input.
 
     Raises
     ------
@@ -128,7 +128,7 @@ def question(
     options: SolveOptions,
     watch: ProgressListener = unwatched,
 ) -> Ask:
-    """Put a question together; DaemonSets' pods that wait are left out: they come and go with their node."""
+    """Build the request. Pending DaemonSet pods are omitted, since they exist only with their node."""
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
     owned = owned_nodes(snapshot, catalogue, group_label)
     left = what_is_left(catalogue, owned)
@@ -196,7 +196,7 @@ def _protected(ask: Ask, at: BoughtRound, plan: ConsolidationPlan) -> Iterator[P
 
 
 def _standing(before: State, end: State) -> dict[int, list[int]]:
-    """Return the pods that came to each node."""
+    """Return the pods that were bound to each node."""
     found: dict[int, list[int]] = {}
     for i, (old, new) in enumerate(zip(before.node_of.tolist(), end.node_of.tolist(), strict=True)):
         if new >= 0 and new != old:

@@ -34,7 +34,7 @@ _KEPT_ROUNDS: Final = 8
 def one_by_one(
     ask: Ask, at: BoughtRound, watch: ProgressListener, until: Deadline
 ) -> tuple[BoughtRound, list[Move]]:
-    """Go over the nodes once; return the purchase and its moves. Replacements stop at the deadline."""
+    """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
     catalogue, moves = ask.market.catalogue, list(at.greedy)
     state = outcome_of(at.problem, moves)[1]
     in_use = ~free_nodes(at.round.cluster, at.round.mobility, state)

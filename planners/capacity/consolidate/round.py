@@ -75,7 +75,7 @@ class Ask:
         Parameters
         ----------
         paid : bool
-            Whether the new nodes cost their price in any case; else only those that are not free.
+            Whether new nodes are paid for even if they end up empty.
         """
         wishes = MoveWishes(goal="cheapest", options=self.moves, waiting=True)
         found = move_round(snapshot, wishes, watch)

@@ -1,4 +1,4 @@
-"""The cheapest consolidation: the heuristic first, then purchases that one model proposes, each tried out.
+"""Find the cheapest consolidation: run the heuristic, then evaluate the master problem's proposals.
 
 A purchase is evaluated by searching for a valid sequence of moves on the cluster with its nodes. The
 incumbent is therefore never worse than doing nothing, or than the heuristic.
@@ -81,7 +81,7 @@ class Found:
     Attributes
     ----------
     bounds : dict
-        Of tiers by name, given the values of those above; a tier that is missing has none.
+        By tier name, each given the values of the higher tiers; a missing tier has no bound.
     heuristic : Tried
         The result of single-node consolidation.
     """
@@ -253,12 +253,12 @@ class Search:
         return purchases
 
     def _full(self, found: Found) -> bool:
-        """Whether all pods that wait are placed."""
+        """Whether all pending pods are placed."""
         most = self._ask.market.most
         return [tier.value for tier in found.best.value.tiers[: len(most)]] == list(most)
 
     def _sharpened(self, found: Found, bounds: dict[str, int]) -> dict[str, int]:
-        """Return bounds of all plans from those of a model, and by sums."""
+        """Derive bounds for all plans from the model's bounds and the aggregate relaxation."""
         market = self._ask.market
         known = {tier.name: 0 for tier in found.best.tiers if tier.sense == "min"}
         known.update(zip(map(tiers.scheduled, market.levels), market.most, strict=True))

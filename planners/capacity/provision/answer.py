@@ -41,7 +41,7 @@ def provision(
     waited: float = 0.0,
     group_label: str = "",
 ) -> Provision:
-    """Find the cheapest nodes on which all pods that wait are placed, else the most of them by priority.
+    """Find the cheapest nodes that place all pending pods, or else as many as possible by priority.
 
     Parameters
     ----------
@@ -50,11 +50,11 @@ def provision(
     max_price : int, optional
         The most that may be spent, in millionths.
     options : SolveOptions, optional
-        `time_limit` is for everything. Nothing is evicted, whatever the limits say.
+        `time_limit` covers all steps. No pod is evicted, regardless of the eviction limits.
     begin : callable
         Called with a description of each step as it begins.
     waited : float
-        Seconds that it took to read the input.
+        Seconds spent loading the input.
     group_label : str
         The label that names an existing node's group; by default the templates' labels identify it.
 

@@ -53,7 +53,7 @@ class Master:
     Parameters
     ----------
     most : tuple of int
-        How many nodes of each offer may be of use: more are not looked at.
+        The most nodes of each offer that can be useful; more are not modelled.
     budget : int or None
         The most that a purchase may cost, in millionths.
     """
@@ -169,7 +169,7 @@ def disentangled(bought: Bought, movers: Container[str] = frozenset()) -> Cluste
 
 
 def _free_of_others(pod: Pod) -> Pod:
-    """Return a pod that does not look at other pods."""
+    """Return the pod without its constraints on other pods."""
     affinity = pod.spec.affinity
     if affinity is not None:
         affinity = affinity.model_copy(update={"pod_affinity": None, "pod_anti_affinity": None})

@@ -1,4 +1,4 @@
-"""Which nodes of a cluster are of a group that has a price: those that can be returned."""
+"""Match existing nodes to priced node groups; only such nodes can be removed."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ def exhaust(
     offer : callable
         Evaluates a purchase; returns whether its objective value is proven.
     sharpened : callable
-        Makes bounds of all purchases of those of the model, which hold for all but excluded ones.
+        Extends the model's bounds, which omit the excluded purchases, to all purchases.
     """
     while not until.expired and not found.interrupted:
         result, counts = master.search(until)
@@ -75,7 +75,7 @@ def values(best: Sequence[TierValue]) -> dict[str, int]:
 
 
 def combined(best: Sequence[TierValue], bounds: dict[str, int]) -> dict[str, int]:
-    """Return bounds of all plans from those of all but some that are proven no better than the best."""
+    """Extend bounds to all plans, given that the excluded ones are proven no better than the best."""
     found: dict[str, int] = {}
     for tier in best:
         if tier.name not in bounds:

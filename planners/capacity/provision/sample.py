@@ -88,7 +88,7 @@ class Sample:
         return pods
 
     def useful(self, counts: Counts) -> Counts:
-        """Lower numbers of nodes to those that can each have a pod, or help one by their daemons."""
+        """Limit node counts so that each node can host a pod, or help one through its DaemonSet pods."""
         pods = ((self.takes(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
         return tuple(
             min(n, max(k, self._for_daemons(node)))
@@ -121,7 +121,7 @@ class Sample:
 
 
 def sample(market: Market) -> Sample:
-    """Look at one node of each offer."""
+    """Sample one node of each offer."""
     bought = market.stripped((1,) * len(market.catalogue.offers))
     cluster = market.cluster_of(bought)
     problem = build_problem(cluster)

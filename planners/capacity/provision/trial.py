@@ -99,7 +99,7 @@ class Market:
     Parameters
     ----------
     options : SolveOptions
-        Those of each round but for its time.
+        The options of each round, apart from the time limit.
     change : callable
         Makes changes of a cluster (`instances.what_if.apply.changed_by`).
     """
@@ -149,13 +149,13 @@ class Market:
 
     @cached_property
     def waiting(self) -> dict[str, int]:
-        """Pods that wait, with their priority."""
+        """The pending pods, with their priorities."""
         cluster = self.cluster_of(self.bought(()))
         return {cluster.pods[i].key: cluster.pods[i].priority for i in cluster.pending}
 
     @cached_property
     def levels(self) -> tuple[int, ...]:
-        """Priorities of pods that wait, from the highest."""
+        """The priorities of pending pods, highest first."""
         return tuple(sorted({*self.waiting.values()}, reverse=True))
 
     @cached_property
@@ -193,7 +193,7 @@ class Market:
     def stripped(self, counts: Counts) -> Bought:
         """Return the cluster with a purchase, omitting DaemonSet pods that do not fit on the new nodes.
 
-        They wait for evictions, so no plan of these rounds ever places them.
+        They would need evictions, so no plan of these rounds places them.
         """
         found = self.bought(counts)
         waiting = {pod for pod in found.daemons}

@@ -65,11 +65,11 @@ def rebalance(
     Parameters
     ----------
     options : SolveOptions, optional
-        `time_limit` is for everything but the simple rule and the replay, which are never cut.
+        `time_limit` covers everything except the baseline and the replay, which always finish.
     frontier : bool
         Whether the best gain for fewer moves is searched, too, in half of the time.
     waited : float
-        Seconds that it took to read the input.
+        Seconds spent loading the input.
 
     Returns
     -------
@@ -147,7 +147,7 @@ def rebalance(
 
 
 def _rule(round_: MoveRound, problem: Problem, watch: ProgressListener) -> Outcome:
-    """Return the plan of the rule that users have today."""
+    """Return the baseline heuristic's plan."""
     goal = round_.mobility.goal
     if goal == "admit":
         greedy, _ = greedy_outcome(round_.plain, watch=watch)

@@ -51,7 +51,7 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
 
 
 def overlaps(problem: Problem, solution: Solution) -> bool:
-    """Whether a pod leaves a node to which one of its class comes."""
+    """Whether a pod leaves a node that receives a pod of its class."""
     return any(
         solution.leaving.get(v.index, 0) and solution.counts.get((index, v.node), 0)
         for index, victims in leavers_of(problem).items()

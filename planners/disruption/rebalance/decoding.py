@@ -106,7 +106,7 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
 def _order(
     problem: Problem, wanted: Relocations, deadline: Deadline
 ) -> tuple[Sequence[Move] | None, Sequence[Move], bool]:
-    """Return an order, the longest part of one without pods that are away, and whether none exists."""
+    """Return an order, its longest prefix that replaces all evicted pods, and whether none exists."""
     partial: Sequence[Move] = ()
     for in_batches in (True, False):
         if not in_batches and len(wanted.leaving) > _FEW:

@@ -93,7 +93,7 @@ class ExhaustiveOrder:
         )
 
     def _candidate(self, index: int, node: int) -> int | None:
-        """Return the pod that comes next: a successor from elsewhere, or a pod that waits and has a place."""
+        """Return the next pod to bind: a replacement from another node, or an admitted pending pod."""
         home = self._problem.state.node_of
         away = self._away[index]
         found = next((i for i in reversed(away) if home[self._origin[i]] != node), None)

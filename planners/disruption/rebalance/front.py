@@ -33,12 +33,12 @@ MOST_POINTS: Final = 13
 
 _INSTANT: Final = 1e-6
 
-# Seconds for the point of a large round, at least: sums take a tenth of that.
+# The minimum seconds for a point of a large round; the aggregate relaxation takes a tenth of that.
 _LEAST: Final = 1.0
 
 
 def caps(moves: int) -> list[int]:
-    """Return the numbers of moves that get a point: all of them up to the most, or some of many."""
+    """Return the move counts of the frontier's points: all up to the maximum, or a sample of many."""
     if moves < MOST_POINTS:
         return list(range(moves + 1))
     return sorted({round(k * moves / (MOST_POINTS - 1)) for k in range(MOST_POINTS)})
@@ -57,9 +57,9 @@ def front(
     Parameters
     ----------
     best : MoveSearch
-        That without a limit below its own; its plan is the last point, and its bound holds of all.
+        The search with the full move limit. Its plan is the last point, and its bound is valid for all.
     plans : list of Outcome
-        To begin with; of those with too many moves the first ones are kept.
+        Starting plans; one with too many moves is truncated.
     until : Deadline
         When to stop; remaining points get the values and bounds known by then.
     """
@@ -91,7 +91,7 @@ def front(
 def _summed(
     best: MoveSearch, capped: Problem, known: list[Outcome], most: int, seconds: float
 ) -> tuple[FrontPoint, Outcome]:
-    """Return the point of a large round, by simple rules and the bound by sums, and its plan."""
+    """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound."""
     sums, mobility = best.state.sums, capped.mobility
     assert mobility is not None
     solver = cp_solver(seconds / 2)

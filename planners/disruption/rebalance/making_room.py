@@ -1,4 +1,4 @@
-"""Pods that wait get in one by one: for each a node on which few pods have to move for it."""
+"""Admit pending pods one at a time, each on a node from which few pods must move."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from ....framework.vocabulary.arrays import Ints
     from ....solver.deadline import Deadline
 
-#: Nodes that are tried for one pod: those that lack least.
+#: The number of nodes tried for one pod, smallest shortfall first.
 _TRIES: Final = 20
 
 
 def room_made(problem: Problem, moves: Sequence[Move], until: Deadline) -> tuple[Move, ...]:
-    """Go on from a plan: let pods in that wait, each by moving few others within their budgets.
+    """Extend a plan by admitting pending pods, each by moving a few others within their budgets.
 
-    Members of groups are left out: one of them alone may be none.
+    Members of pod groups are skipped, since one alone may not reach the quorum.
     """
     mobility = problem.mobility
     assert mobility is not None

@@ -1,4 +1,4 @@
-"""The state of an order of moves under construction, and a simple rule that finds most orders.
+"""A partial order of moves, and a greedy heuristic that completes most orders.
 
 A step either evicts one pod, or binds a replacement or pending pod of a class to one of the class's nodes.
 Pods of a class are equivalent, so the specific pod is chosen at binding time.
@@ -33,9 +33,9 @@ class MoveOrder:
     here : dict
         Running pods that are still to leave.
     places : Counter
-        (class, node) -> how many are still to come.
+        (class, node) -> the number of pods still to bind.
     away : dict
-        Class -> successors of pods that left, not bound yet.
+        Class -> the unbound replacements of evicted pods.
     below_quorum : frozenset of int
         Bound replacements whose gang is not complete yet.
     """
@@ -125,7 +125,7 @@ class MoveOrder:
 
 
 def greedy_order(problem: Problem, wanted: Relocations, *, in_batches: bool = True) -> MoveOrder:
-    """Follow a simple rule until nothing moves any more; `done` says whether that was the end.
+    """Apply greedy steps until none is possible; `done` reports whether the order is complete.
 
     A batch evicts all pods with a feasible destination, as far as budgets allow; without batches, one pod is
     evicted at a time. If no destination is feasible, a blocking pod is evicted.
@@ -166,7 +166,7 @@ class _Rule:
                 return order
 
     def _changed(self, node: int, component: int | None) -> None:
-        """Record that a pod came to a node or left it."""
+        """Record that a pod was bound to a node or left it."""
         if self._order.problem.devices is not None:
             self._stale.update(self._order.places)
         self._stale.update(self._on_node.get(node, ()))

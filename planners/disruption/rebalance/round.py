@@ -1,4 +1,4 @@
-"""A round with moves: the cluster with a pod that waits for each running pod that may move."""
+"""A round with moves: the cluster plus a pending replacement for each movable pod."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ class MoveWishes:
     ----------
     goal : MoveGoal
     most : int or None
-        Most moves.
+        The maximum number of moves.
     memory : bool
         Whether fewer bytes moved break ties of equally many moves.
     price : str
-        The label or annotation of nodes that has their price; empty for none.
+        The node label or annotation that holds the price; empty for none.
     options : MoveOptions
         Overrides of which pods may move.
     waiting : bool
@@ -78,10 +78,10 @@ class MoveRound:
     mobility : Mobility
         The same for the encoders, with the request.
     staying : mapping
-        Running pod that may not move -> why; those that belong to their node or are about to go are left out.
+        Unmovable running pod -> the reason. Pods that belong to their node or are about to end are omitted.
     price_unit : str or None
     protected : mapping
-        Name of a node that is never freed -> why.
+        Name of a node that is never freed -> the reason.
     """
 
     plain: Cluster
@@ -165,7 +165,7 @@ def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
 
 
 def _prices(nodes: tuple[Node, ...], wishes: MoveWishes) -> tuple[Ints | None, str | None]:
-    """Return the prices of nodes as whole numbers, and one unit of them."""
+    """Return the node prices as integers, and their unit."""
     if not wishes.price:
         return None, None
     prices = [_price(node, wishes.price) for node in nodes]

@@ -39,7 +39,7 @@ class MoveState(SearchState):
 
     @cached_property
     def sums(self) -> MoveSums:
-        """Sums over the nodes."""
+        """The aggregate relaxation."""
         return MoveSums(self.problem)
 
     @property

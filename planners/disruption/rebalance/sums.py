@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.deadline import Deadline
 
-#: Sets of nodes that classes cannot leave, at most: all nodes, and those of most pods.
+#: The most node sets that confine classes: the set of all nodes, then those with the most pods.
 _MOST_SETS: Final = 40
 # Time that a linear relaxation gets even after the deadline.
 _LP_SECONDS: Final = 1.0

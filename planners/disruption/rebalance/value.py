@@ -1,6 +1,6 @@
 """The tiers of a plan of moves: the goal's gain, then the number of moves (docs/rebalance.md).
 
-Nothing here knows the model: the numbers come from the state in which the plan ends.
+The values come from the plan's final state, independently of the model.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
 
 
 def waiting_levels(cluster: Cluster, mobility: Mobility) -> Counter[int]:
-    """Priority -> pods that wait in the input."""
+    """Priority -> the input's pending pods."""
     made = frozenset(mobility.successors.values())
     return Counter(cluster.pods[i].priority for i in cluster.pending if i not in made)
 
