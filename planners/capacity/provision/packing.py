@@ -48,7 +48,7 @@ def pack(
     last : collection of str
         Pods that are not expected to fit.
     """
-    bought = market.stripped(supply)
+    until, bought = Deadline.after(seconds), market.stripped(supply)
     problem = build_problem(cluster := market.cluster_of(bought))
     if not problem.fits_in_64_bits or not any(supply):
         return start, {}
@@ -75,8 +75,7 @@ def pack(
 
     prices = np.array([*(offer.price for offer in market.catalogue.offers), 0])[offer_of]
     selection = NodeSelection(at, prices, kept, lambda: limits.permit(counts()))
-    until = Deadline.after(seconds)
-    selection.construct(until.fraction(0.5), [p for p, key in enumerate(keys) if key in last])
+    selection.construct(Deadline.after(seconds / 2), [p for p, key in enumerate(keys) if key in last])
     selection.improve(min(sum(supply), len(keys)), until, floor=floor)
     renamed: dict[str, str] = {}  # the open nodes of an offer become its first nodes
     for old, new in zip(bought.nodes, market.names(counts()), strict=True):
