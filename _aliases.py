@@ -27,6 +27,7 @@ MOVED: Final[dict[str, str]] = {
     "solver.round_measures": "planners.comparison.round_measures",
     "solver.simulate": "planners.comparison.simulate",
     "solver.check": "planners.check",
+    "solver.plans.topology": "reports.domains",
     "solver.certificates": "planners.certificates",
     "solver.plans.making_room": "planners.comparison.awaited_victims",
     "solver.plans.reopen": "reports.reopen",
@@ -238,9 +239,6 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
-    "solver.plans.topology:topology": "reports.domains:topology",
-    "solver.plans.topology:chosen_key": "reports.domains:chosen_key",
-    "solver.plans.topology:natural": "reports.domains:natural",
     "solver.departures.lagrangian:Prices": "DualValues",
     "solver.columns.type_relaxation:Worth": "Objective",
     "solver.columns.dive:worth": "total_weight",

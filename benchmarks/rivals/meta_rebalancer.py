@@ -19,6 +19,7 @@ from kubestow.encoders.mobility import Mobility
 from kubestow.framework.rules.spread import hard_constraints
 from kubestow.framework.runs.packing import first
 from kubestow.framework.state.moves import Move
+from kubestow.models.kubernetes.node import HOSTNAME
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.disruption.rebalance.assignment import Relocations
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
@@ -28,7 +29,6 @@ from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.planners.disruption.rebalance.value import free_nodes
 from kubestow.planners.packing.placement import Placement
 from kubestow.solver.local.coupling import conflicts
-from kubestow.solver.plans.topology import HOSTNAME
 
 
 def free(snapshot: Snapshot, seconds: float, python: str) -> str:

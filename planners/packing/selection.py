@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.rules.spread import hard_constraints
+from ...models.kubernetes.node import HOSTNAME
 from ...solver.local.items import OUT
-from ...solver.plans.topology import HOSTNAME
 from ...solver.work import MOVE, charge
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from ...encoders.topology_spread import spread_groups
 from ...framework.index.ports import conflict
 from ...framework.rules.affinity_groups import term_groups, term_matcher
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
-from ..plans.topology import HOSTNAME
+from ...models.kubernetes.node import HOSTNAME
 from .items import Rules, Spread
 
 if TYPE_CHECKING:

@@ -1,5 +1,0 @@
-"""The topology key that identifies a node."""
-
-from ...models.kubernetes.node import HOSTNAME
-
-__all__ = ["HOSTNAME"]
