@@ -24,6 +24,7 @@ added: the tier's trivial bound in each part's model.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from math import sqrt
 from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
@@ -185,12 +186,13 @@ class _Parts:
     ) -> Iterator[Piece]:
         """Yield the parts, the smallest first: time that these do not need is left for the others."""
         workers = self._options.workers
-        total = left_over = sum(part.weight + 1 for part in parts)
+        total = sum(part.weight + 1 for part in parts)
+        needs = [sqrt(part.weight + 1) for part in parts]  # even a small part has fixed costs
         for number, part in enumerate(parts):
             if any(result.interrupted for result in results.values()):
                 return
             left = self._deadline.remaining
-            share = left * slots * (part.weight + 1) / left_over
+            share = left * slots * needs[number] / sum(needs[number:])
             at_once = min(slots, len(parts) - len(results))
             self._begun[number] = monotonic() - self._start
             yield Piece(
@@ -200,7 +202,6 @@ class _Parts:
                 workers=max(1, workers // at_once, round(workers * part.weight / total)),
                 warm_start=self._warm_start_of(part),
             )
-            left_over -= part.weight + 1
 
     def _warm_start_of(self, part: Part) -> WarmStart:
         start = self._warm_start.start

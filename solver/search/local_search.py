@@ -201,7 +201,7 @@ class LocalSearch:
                 descent.run(self._patience, until.fraction(0.6))
 
     def _start(self, until: Deadline) -> None:
-        """Try the incumbent briefly; if tiers stay open, pack the solution of the relaxation as well."""
+        """Improve the incumbent briefly; if tiers stay open, pack the solution of the relaxation as well."""
         descent, layout = self._descent, self._descent.layout
         self._set_floors(Deadline.after(0), len(self._names))
         descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
@@ -209,6 +209,7 @@ class LocalSearch:
         if not descent.open_tiers():
             return
         selection = self._ideal(until.fraction(0.5))
+        self._refill(until.fraction(0.1))  # now with floors at which to stop
         if selection is None or descent.stopped or not descent.open_tiers():
             return
         saved = layout.save()
