@@ -18,16 +18,14 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="small cases only, to see that it runs")
     parser.add_argument("--write", action="store_true", help=f"put the tables into {page.PAGE.name}")
     parser.add_argument("--resume", action="store_true", help="keep what an earlier run has measured")
-    parser.add_argument(
-        "--kept", action="store_true", help="measure nothing, tell what is kept of earlier runs"
-    )
-    parser.add_argument("--list", action="store_true", help="only say what there is")
+    parser.add_argument("--kept", action="store_true", help="print the kept results without measuring")
+    parser.add_argument("--list", action="store_true", help="list the benchmarks")
     options = parser.parse_args()
     unknown = [name for name in options.names if name not in specs]
     if unknown:
         parser.error(f"no benchmark {unknown[0]!r}; there are {', '.join(specs)}")
     if options.quick and options.write:
-        parser.error("--quick measures nothing worth writing down")
+        parser.error("--quick cannot be combined with --write")
     for name in options.names or specs:
         spec = specs[name]
         print(f"{name}: {spec.title}", flush=True)

@@ -24,6 +24,7 @@ Step = Callable[..., object]
 
 METHODS = {
     "local search": ("improve",),
+    "compiled search": ("_refill",),
     "`add_up`": ("add_up",),
     "`relax`": ("relax",),
     "`pack`": ("pack_once", "pack"),
@@ -52,7 +53,7 @@ ROUNDS: dict[str, Callable[[], Snapshot]] = {
     "zone-loss": lambda: ks.generate("production", 1, nodes=200, situation="zone-loss").snapshot,
 }
 
-# The share of a round's time below which a method is not worth turning off.
+# The share of a round's time below which a method is not turned off.
 _IDLE = 0.02
 
 
@@ -60,7 +61,12 @@ _IDLE = 0.02
 def _replaced(change: Callable[[int, Step], Step]) -> Iterator[None]:
     """Replace each function of each method, given the method's number."""
     numbers = {name: k for k, names in enumerate(METHODS.values()) for name in names}
-    others = (LocalSearch, "improve"), (tier_search, "share_out"), (tier_search.Search, "_relax_to_domains")
+    others = (
+        (LocalSearch, "improve"),
+        (LocalSearch, "_refill"),
+        (tier_search, "share_out"),
+        (tier_search.Search, "_relax_to_domains"),
+    )
     with ExitStack() as stack:
         for name in ("SMALL_MODEL", "BEFORE_LARGE", "LARGE_MODEL"):
             phases = getattr(tier_search, name)

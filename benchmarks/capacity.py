@@ -72,8 +72,8 @@ CAPACITY = register(
         name="capacity",
         title="Freeing and buying nodes",
         about="""
-`rebalance --goal free-nodes` runs on the `sparse` production cluster, beside emptying one node at a time.
-`provision` minimises the price on `zone-loss`, beside the better autoscaler expander.
+`rebalance --goal free-nodes` runs on the `sparse` production cluster; the baseline empties one node at a time.
+`provision` minimises the price on `zone-loss`; the baseline is the better autoscaler expander.
 
 Meta's `rebalancer` runs if `KUBESTOW_REBALANCER_PYTHON` names a Python 3.12 that has it. It gets the same
 time limit, its recommended move types and 20 ms per move; spread pods and gangs stay in their domain. Its

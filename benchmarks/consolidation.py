@@ -1,4 +1,4 @@
-"""Consolidation of a cluster half in use: the search beside one node at a time."""
+"""Consolidation of a half-full cluster, compared with single-node consolidation."""
 
 from time import process_time
 from typing import Any
@@ -20,7 +20,7 @@ SIZES = {"small": (8, "0.384"), "medium": (16, "0.768"), "large": (32, "1.536")}
 
 
 def catalogue(zones: list[str]) -> Catalogue:
-    """Return the two sizes of nodes that stand, and one half as large as the smaller one."""
+    """Return the two existing node sizes, and a third that is half the smaller one."""
     groups = [
         {
             "name": name,

@@ -1,4 +1,4 @@
-"""Generated clusters in which Deployments wait and running pods under budgets may be evicted."""
+"""Generated clusters with pending Deployments, and running pods under PDBs that may be evicted."""
 
 from typing import Any
 

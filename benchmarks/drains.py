@@ -1,4 +1,4 @@
-"""Rolling drains of whole pools: the order that is found, beside the drain by name."""
+"""Rolling drains of whole pools: the planned order, compared with draining in name order."""
 
 from time import process_time
 from typing import Any
@@ -36,7 +36,6 @@ Every node is drained. Each runs 20 pods with 10% PDBs, half of them spread over
 the baseline and the replay.""",
         cases=(
             {"nodes": 200, "rolling": 1, "in_use": 0.8},
-            {"nodes": 1000, "rolling": 1, "in_use": 0.8},
             {"nodes": 1000, "rolling": 10, "in_use": 0.8},
             {"nodes": 1000, "rolling": 10, "in_use": 0.95},
             {"nodes": 100, "rolling": 10, "in_use": 0.97},
@@ -51,7 +50,7 @@ the baseline and the replay.""",
             Column("verdict", "{verdict}"),
             Column("moves", "{moves:,}"),
             Column("batches", "{batches:,}"),
-            Column("waiting", "{waits:,}"),
+            Column("pods that wait", "{waits:,}"),
             Column("moves by name", "{named}"),
             Column("CPU, s", "{seconds:.1f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),

@@ -19,7 +19,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 from .registry import BenchSpec, Column, Row, register
 
-STEPS = {"read": "reading", "index": "numbering", "greedy": "greedy baseline", "model": "building the model"}
+STEPS = {"read": "reading", "index": "indexing", "greedy": "greedy baseline", "model": "building the model"}
 STEPS["placing"] = "placing, proven best"
 AXES = {"nodes": "nodes", "pods": "pending pods", "apps": "classes"}
 
@@ -72,7 +72,7 @@ def present(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 
 def draw(rows: Sequence[Row], file: Path) -> None:
-    """Draw seconds and memory against each axis, on logarithmic scales, and beside seconds the gap."""
+    """Draw seconds and memory against each axis, on logarithmic scales, with the gap on a second axis."""
     matplotlib = import_module("matplotlib")
     matplotlib.use("svg")
     matplotlib.rcParams.update({"svg.hashsalt": "kubestow", "svg.fonttype": "none"})
@@ -126,8 +126,8 @@ Generated Deployments with one dimension varied and a 15 s limit. *Placing* is t
 placement tiers. *Gap* refers to PDB violations.""",
         cases=(
             *(case("nodes", nodes=nodes) for nodes in (100, 300, 1000, 3000)),
-            *(case("pods", pods=pods) for pods in (300, 1000, 3000, 10000, 30000)),
-            *(case("apps", apps=apps) for apps in (20, 60, 200, 600)),
+            *(case("pods", pods=pods) for pods in (300, 1000, 10000, 30000)),
+            *(case("apps", apps=apps) for apps in (20, 200, 600)),
         ),
         quick=(case("nodes", nodes=5, pods=20, apps=3, seconds=0.5),),
         measure=measure,

@@ -1,4 +1,4 @@
-"""The speed of preemption: dry runs on all nodes at once beside the dry run of each."""
+"""The speed of preemption: vectorised dry runs, compared with one dry run per node."""
 
 from time import process_time
 from typing import Any

@@ -1,4 +1,4 @@
-"""Nodes to buy for Deployments that wait, from a large catalogue of instance types."""
+"""Nodes to buy for pending Deployments, from a large catalogue of instance types."""
 
 import os
 from collections.abc import Sequence

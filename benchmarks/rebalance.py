@@ -1,4 +1,4 @@
-"""Moves in a cluster half in use: what they gain, how far from the bound, and beside one node at a time."""
+"""Rebalancing a half-full cluster, compared with its bound and with emptying one node at a time."""
 
 from time import process_time
 from typing import Any
@@ -60,7 +60,7 @@ empties one node at a time or, for `admit`, moves nothing.""",
             Column("goal", "{goal}"),
             Column("nodes", "{nodes:,}"),
             Column("movable", "{movable:,}"),
-            Column("waiting", "{waiting:,}"),
+            Column("pending", "{waiting:,}"),
             Column("time limit, s", "{seconds:g}"),
             Column("value", "{value:,}"),
             Column("bound", "{bound:,}"),

@@ -1,4 +1,4 @@
-"""What a benchmark says about itself."""
+"""The description of a benchmark, and the registry of all benchmarks."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

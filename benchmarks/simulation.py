@@ -116,7 +116,7 @@ ROUNDS = register(
         title="Warm starts",
         about="""
 CPU time per round in a simulated hour with an optimal round every 5 s, on a loaded machine.""",
-        cases=({"nodes": 200, "pods": 4000}, {"nodes": 200, "pods": 6000}),
+        cases=({"nodes": 200, "pods": 4000},),
         quick=({"nodes": 5, "pods": 60},),
         measure=measure_rounds,
         columns=(

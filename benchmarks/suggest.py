@@ -17,11 +17,11 @@ MEMBERS = 16
 """Pods of the gang."""
 
 CLASSES, OF_EACH = 10, 5
-"""Classes of pods that no plan places, and pods of each, where all that wait are asked about."""
+"""Unplaceable classes, and the pods of each, if the subject is all pending pods."""
 
 
 def asked(objects: list[generated.Manifest], subject: str) -> list[generated.Manifest]:
-    """Return what is asked about: a pod that only tainted nodes have room for, a gang of such, or classes."""
+    """Return the subject: a pod that fits only on tainted nodes, a gang of such pods, or several classes."""
     [pod] = question(objects, "taint")
     if subject == "pod":
         return [pod]

@@ -96,7 +96,7 @@ TREES = register(
         about="""
 Seeded trees on up to 200 nodes in which the 1.37 baseline strands pods, with one worker and a 40 s
 limit. *Decided* counts placement proofs within 10 CPU seconds. Times are CPU time of both schedulers.""",
-        cases=tuple({"first": first, "seeds": 50, "seconds": 10.0} for first in range(0, 400, 50)),
+        cases=tuple({"first": first, "seeds": 50, "seconds": 10.0} for first in range(0, 150, 50)),
         quick=({"first": 36, "seeds": 1, "seconds": 1.0},),
         measure=measure,
         fold=fold,

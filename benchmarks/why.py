@@ -34,14 +34,14 @@ ASKED: dict[str, tuple[str, int, dict[str, Any]]] = {
     "selector": ("1", 10_000, {"nodeSelector": {"pool": "none"}}),
     "taint": ("24", 10_000, {}),
     "affinity to no pod": ("1", 0, {"affinity": _term("topology.kubernetes.io/zone", "none")}),
-    "room": ("100m", 0, {}),
-    "room after evictions": ("14", 10_000, {}),
-    "room after a waiting pod evicts": ("14", 0, {"topologySpreadConstraints": [_SPREAD]}),
-    "affinity to a waiting pod": ("100m", 0, {"affinity": _term("kubernetes.io/hostname", "app3")}),
-    "gang: room after evictions": ("14", 10_000, {}),
+    "free capacity": ("100m", 0, {}),
+    "after evictions": ("14", 10_000, {}),
+    "after another pod's evictions": ("14", 0, {"topologySpreadConstraints": [_SPREAD]}),
+    "affinity to a pending pod": ("100m", 0, {"affinity": _term("kubernetes.io/hostname", "app3")}),
+    "gang: after evictions": ("14", 10_000, {}),
     "gang: too large for one node": ("3", 10_000, {}),
 }
-"""What is asked about: the cpu that it requests, its priority, and what more it says."""
+"""Each subject, with its CPU request, its priority and further fields of its spec."""
 
 
 def question(objects: list[generated.Manifest], mark: str) -> list[generated.Manifest]:
@@ -72,7 +72,7 @@ def question(objects: list[generated.Manifest], mark: str) -> list[generated.Man
 
 
 def measure(nodes: int, pods: int, mark: str) -> dict[str, Any]:
-    """Ask about one pod or gang beside a round of 60 Deployments, as far as the headline."""
+    """Find the headline for one pod or gang that is added to a round of 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
     snapshot = load([*objects, *question(objects, mark)])
     begin = process_time()
@@ -97,7 +97,7 @@ subproblems solved.""",
         cases=tuple({"nodes": 1000, "pods": 3000, "mark": mark} for mark in ASKED),
         quick=(
             {"nodes": 20, "pods": 60, "mark": "taint"},
-            {"nodes": 20, "pods": 60, "mark": "gang: room after evictions"},
+            {"nodes": 20, "pods": 60, "mark": "gang: after evictions"},
         ),
         measure=measure,
         columns=(

@@ -1,4 +1,4 @@
-"""Other ways to plan a round, each as its users would write it: what kubestow is measured beside.
+"""Baseline solvers for a round, each modelled as its users would write it.
 
 A rival is a function `plan(problem, seconds, workers) -> RivalResult`. It gets the round by number, with the
 nodes that static filters leave to each pod, and returns which pods go where and which leave; whether that is
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RivalResult:
-    """What a rival came to.
+    """The result of a baseline solver.
 
     Attributes
     ----------
