@@ -118,7 +118,7 @@ def load(
     feature_gates : str
         ``"Name=false,..."``
     scheduler_profiles : mapping, optional
-        Scheduler names, each with the kube-scheduler profile that stands in for it.
+        Scheduler names, each with the kube-scheduler profile that models it.
     watch : callable
         Called with the progress of loading.
 
