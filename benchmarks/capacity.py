@@ -72,7 +72,7 @@ CAPACITY = register(
         name="capacity",
         title="Freeing and buying nodes",
         about="""
-`rebalance --goal free-nodes` runs on the `sparse` production cluster; the baseline empties one node at a time.
+`rebalance --goal free-nodes` runs on the `sparse` production cluster. Its baseline empties nodes one by one.
 `provision` minimises the price on `zone-loss`; the baseline is the better autoscaler expander.
 
 Meta's `rebalancer` runs if `KUBESTOW_REBALANCER_PYTHON` names a Python 3.12 that has it. It gets the same

@@ -50,7 +50,8 @@ def test_all_that_is_not_python_is_shipped():
         folder = ROOT.joinpath(*package.split(".")[1:])
         shipped |= {path for pattern in patterns for path in folder.glob(pattern)}
     rooms = [ROOT / room for room in PACKAGES]
-    data = {p for room in rooms for p in room.rglob("*") if p.is_file() and p.suffix not in (".py", ".pyc")}
+    files = (p for room in rooms for p in room.rglob("*") if p.is_file())
+    data = {p for p in files if p.suffix != ".py" and "__pycache__" not in p.parts}
     assert data <= shipped
     assert ROOT / "py.typed" in shipped
 

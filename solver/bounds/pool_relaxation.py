@@ -51,6 +51,8 @@ if TYPE_CHECKING:
     from .safe_bounds import Floats
 
 _MOST_POOLS: Final = 48
+# Domains of a spread constraint up to which each gets rows of its own.
+_MOST_DOMAINS: Final = 32
 _MOST_GANG_POOLS: Final = 200
 _MOST_VARIABLES: Final = 16_000
 _CUT_ROUNDS: Final = 6
@@ -359,7 +361,7 @@ class PoolRelaxation:
             least, most = running.min(), min((running + reachable).min(), _level(running, before_last))
         space = np.clip(most + skew - by_domain(group.matching.fixed), 0, reachable)
         self._program.rows.append(Row(self._count(carriers, self._every), int(space.sum())))
-        if len(domains) > _MOST_POOLS:
+        if len(domains) > _MOST_DOMAINS:
             ids = np.where(counted, group.domain_of, -1)
             self._add_ceiling(ids, carriers, group.matching.fixed, group.matching.victims, int(most + skew))
             return

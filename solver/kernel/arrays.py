@@ -129,6 +129,8 @@ def _by_owner(owners: Ints, count: int) -> tuple[Ints, Ints]:
 def build_arrays(layout: Layout, need: Ints, free: Ints, tiers: int) -> Arrays:
     """Copy a layout whose items are all `OUT`. Every item is pinned, and has no region yet."""
     items, nodes = layout.items, len(layout.free)
+    if not need.shape[1]:  # the loops expect a dimension
+        need, free = np.zeros((len(items), 1), dtype=np.int64), np.zeros((nodes, 1), dtype=np.int64)
     home, priority = _ints(i.home for i in items), _ints(i.priority for i in items)
     victims = np.flatnonzero(home != OUT)
     victims = victims[np.lexsort((-priority[victims], home[victims]))]
@@ -182,7 +184,7 @@ def with_regions(s: Arrays, masks: Bools, region: Ints, seed: int) -> Arrays:
         region=region,
         allowed=masks,
         region_start=_starts(masks.sum(axis=1)),
-        region_nodes=order[np.nonzero(masks[:, order])[1]],
+        region_nodes=np.append(order[np.nonzero(masks[:, order])[1]], 0),  # an empty region reads one entry
     )
 
 

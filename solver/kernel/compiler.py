@@ -44,11 +44,11 @@ def load_loops(until: Deadline) -> Loops | None:
     compiling = metered() or left > _TO_COMPILE
     if not compiling and start_compiler.cache_info().currsize and start_compiler().poll() is None:
         return None
-    if _load(compiling=compiling):
-        run: Loops = _dispatcher()
-        return run
-    if _dispatcher().stats.cache_path:
-        with suppress(OSError):
+    with suppress(ImportError, OSError):  # Numba refuses to import beside a newer NumPy
+        if _load(compiling=compiling):
+            run: Loops = _dispatcher()
+            return run
+        if _dispatcher().stats.cache_path:
             start_compiler()
     return None
 
@@ -99,6 +99,7 @@ def _load(*, compiling: bool) -> bool:
         sample = build_arrays(Layout([item], [0], [0.0], 0, BitField(0, 0, 1)), none, none, 1)
         with suppress(_NotCached), install_listener("numba:compile", Refusal()):
             _dispatcher()(sample, loops.ASSIGN, sample.node, 0, 0, 0)
+            _dispatcher().disable_compile()  # arrays of another type are a bug, not a reason to compile again
     return bool(_dispatcher().signatures)
 
 

@@ -35,10 +35,9 @@ class Refilling:
         need = empty.amounts([item.need for item in empty.items])
         self.arrays = s = build_arrays(empty, need, empty.amounts(empty.free), len(descent.floors))
         self._size = np.array([item.size for item in empty.items])
-        self._costs = s.weight > 0
-        self._costs[
-            np.repeat(np.arange(len(s.weight)), np.diff(s.budget_start)), s.budget_tier[s.budgets]
-        ] = True
+        self._costs = s.weight > 0  # whether a group can cost in a tier
+        owners = np.repeat(np.arange(len(s.weight)), np.diff(s.budget_start))
+        self._costs[owners, s.budget_tier[s.budgets]] = True
         self._patience = _PATIENCE
 
     def improve(self, run: Loops, until: Deadline) -> bool:

@@ -62,7 +62,9 @@ def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, see
 
 @pytest.mark.parametrize("make", TINY)
 @pytest.mark.parametrize("seed", range(60000, 60000 + few_or_all(5, 200)))
-def test_the_exhaustive_optimum_never_beats_a_pool_bound(make, seed):
+def test_the_exhaustive_optimum_never_beats_a_pool_bound(make, seed, monkeypatch):
+    if seed % 2:
+        monkeypatch.setattr("kubestow.solver.bounds.pool_relaxation._MOST_DOMAINS", 0)
     cluster = build_cluster(make(seed))
     best, problem, held = best_plan(cluster, "none").tiers, build_problem(cluster), []
     relaxations = [PoolRelaxation(problem), gang_relaxation(problem, partial(new_solver, OPTIONS), 1)]

@@ -110,6 +110,11 @@ def test_a_pod_that_never_preempts_gets_no_victim():
     assert tiers_of(cluster(node("a"), node("b"), *running, pending)) == {"scheduled[priority=5]": 1}
 
 
+def test_the_interpreted_loops_stay_within_their_arrays_if_no_resource_is_scarce():
+    apart = pod("p").label(app="x").anti("hostname").times(3)
+    assert refilled(cluster(node("a"), node("b"), apart), loops.run).arrays.cost[1] == 1
+
+
 def test_a_short_search_starts_the_compiler_and_goes_on_without_it(monkeypatch):
     started = []
     monkeypatch.setattr(compiler, "_load", lambda compiling: compiling)
