@@ -73,9 +73,9 @@ Generated Deployments, solved with 2 workers. Lower bounds are in brackets, and 
 any tier. Times are wall time after loading.""",
         cases=(
             half_used(1000, 120, 60.0),
-            half_used(5000, 200, 120.0),
-            half_used(300, 60, 30.0, pods_per_node=33),
-            half_used(300, 60, 30.0, pods_per_node=100),
+            half_used(5000, 200, 240.0),
+            half_used(300, 60, 60.0, pods_per_node=33),
+            half_used(300, 60, 60.0, pods_per_node=100),
         ),
         quick=(half_used(6, 4, 0.5),),
         measure=measure,
