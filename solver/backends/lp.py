@@ -116,7 +116,7 @@ def solve_rows(
     from ortools.math_opt.python import mathopt
 
     kind = mathopt.SolverType.GLOP if simplex or len(rows.terms.column) <= LARGE else mathopt.SolverType.PDLP
-    try:  # `mathopt.solve` spends more time on converting the model and the result than GLOP on solving
+    try:  # `mathopt.solve` would convert the model and the result through Python objects, which is slow
         result = solver.solve(
             _model(rows, cost),
             kind.value,
