@@ -15,6 +15,7 @@ from .shown import Shown
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from pathlib import Path
 
     from rich.console import RenderableType
 
@@ -160,6 +161,24 @@ class Compared(Result):
     def first_difference(self) -> str | None:
         """The first tier in which the plans differ, or None."""
         return self.comparison.first_difference
+
+    def regressions(self, earlier: Compared | Comparison | str | Path) -> list[str]:
+        """Return a line for each scheduler that is worse than before, as `--fail-on-regression` does.
+
+        Parameters
+        ----------
+        earlier : Compared, Comparison, str or Path
+            An earlier result, or a file of its JSON or YAML output.
+
+        Raises
+        ------
+        KubestowError
+            If it is of another instance or has other weights.
+        """
+        from .regressions import regressions_since
+
+        before = earlier.comparison if isinstance(earlier, Compared) else earlier
+        return regressions_since(before, self.comparison)
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of `kubestow compare`."""

@@ -295,17 +295,23 @@ def explain(
         Whether the pod is tried before all others instead of at its turn.
     """
     from ..framework.runs.explain import explain as explain_pod
-    from ..framework.runs.pod_names import full_name
     from ..instances.missing_kinds import kinds_it_waits_for
 
     text("pod", pod)
     cluster = cluster_from(instance)
     snapshot = _limited(cluster, limits)
-    document = explain_pod(snapshot, full_name(snapshot, pod), alone=alone, watch=observer(progress).watch)
+    document = explain_pod(snapshot, pod_key(cluster, pod), alone=alone, watch=observer(progress).watch)
     if document["node"] is None:
         missing = kinds_it_waits_for(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
     return Answer(noted_dict(document, cluster.notes))
+
+
+def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
+    """Resolve a pod's name to `namespace/name`, as kubectl does."""
+    from ..framework.runs.pod_names import full_name
+
+    return full_name(cluster.snapshot, pod, namespace)
 
 
 @collected()

@@ -81,3 +81,13 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
         raise KubestowError(
             re.sub(r"--([a-z-]+)", lambda flag: flag[1].replace("-", "_"), str(error))
         ) from None
+
+
+def usable_options(search: Mapping[str, Any]) -> SolveOptions:
+    """Validate a command's search options and their engine before it loads its input. Errors name flags."""
+    options = SolveOptions(**search)
+    if options.engine != "local":
+        from ..solver.engines.engine import require_engine
+
+        require_engine(options)
+    return options

@@ -6,15 +6,17 @@ import sys
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from ..instances import catalogue, scenarios
+from ..instances.live.cluster import Target, live_snapshot
 from ..instances.missing_kinds import OWNERS, missing_kinds, missing_owners
 from ..instances.scenarios.loader import load_scenario
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.features import FeatureGates
 from ..models.plan_model import versioned
+from ..models.progress import ProgressListener, unwatched
 from ..reports.document import as_json
 from ..reports.output_file import OutputFile, output_file
 from ..reports.simulation import SimulationProgress
@@ -28,11 +30,6 @@ from .clusters import release, with_release
 from .notes import noted_dict
 from .results import Simulated
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..models.snapshot import Snapshot
-
 
 @collected()
 def simulate(
@@ -41,6 +38,9 @@ def simulate(
     scheduler: Literal["greedy", "optimal", "both"] = "greedy",
     kube_version: str | None = None,
     feature_gates: str = "",
+    live: bool = False,
+    context: str = "",
+    kubeconfig: str = "",
     log: str | Path | None = None,
     metrics: str | Path | None = None,
     show_progress: bool = False,
@@ -51,6 +51,10 @@ def simulate(
     ----------
     scenario : str, Path or Scenario
         A file or the name of a bundled scenario, loaded with `kube_version` and `feature_gates`.
+    live : bool
+        Replace the scenario's cluster and start time with those of kubectl's current cluster.
+    context, kubeconfig : str
+        With `live`: passed to kubectl; empty uses its default.
     log, metrics : str or Path, optional
         Files to write: all events as JSON lines, and Prometheus metrics.
     show_progress : bool
@@ -59,8 +63,15 @@ def simulate(
     one_of("scheduler", scheduler, ("greedy", "optimal", "both"))
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise KubestowError("log and metrics must be different files")
+    for keyword, value in (("context", context), ("kubeconfig", kubeconfig)):
+        text(keyword, value)
+        if value and not live:
+            raise KubestowError(f"{keyword}: requires live=True")
     if not isinstance(scenario, Scenario):
-        scenario = read_scenario(str(scenario), kube_version, feature_gates)
+        target = Target(context, kubeconfig) if live else None
+        scenario = read_scenario(str(scenario), kube_version, feature_gates, target)
+    elif live:
+        raise KubestowError("live: requires a scenario's file or name, not a loaded Scenario")
     chosen = ("greedy", "optimal") if scheduler == "both" else (scheduler,)
     with ExitStack() as stack:
         events, samples = (
@@ -76,11 +87,15 @@ def read_scenario(
     name: str,
     kube_version: str | None,
     feature_gates: str,
-    live: Callable[[FeatureGates], Snapshot] | None = None,
+    live: Target | None = None,
+    watch: ProgressListener = unwatched,
 ) -> Scenario:
-    """Load a scenario with all notes in its snapshot. `live` supplies a cluster in place of its own."""
+    """Load a scenario with all notes in its snapshot. `live` names a cluster to use in place of its own."""
     text("feature_gates", feature_gates)
-    loaded = load_scenario(scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), live)
+    cluster = None if live is None else lambda gates: live_snapshot(live, feature_gates=gates, watch=watch)
+    loaded = load_scenario(
+        scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), cluster
+    )
     snapshot = loaded.snapshot
     if kube_version is not None or live or name not in scenarios.NAMES:
         snapshot = with_release(snapshot, None if kube_version is None else release(kube_version))

@@ -120,6 +120,13 @@ def run_study(
     return Studied(noted(found, notes))
 
 
+def is_study_file(path: str) -> bool:
+    """Whether a file that failed to load as a cluster is meant for `run_into`."""
+    from ..studies.reading import is_study
+
+    return is_study(path)
+
+
 def run_into(
     file: str, folder: str, options: SolveOptions, interrupted: Callable[[], bool], *, quiet: bool, **how: Any
 ) -> StudySession:

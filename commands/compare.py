@@ -100,8 +100,8 @@ def compare(
     compares two kube-scheduler releases instead.
     """
     from ..api import rounds
+    from ..api.regressions import mismatch
     from ..models.moves import MoveOptions
-    from ..planners.comparison.compare import regressions
     from ..reports.comparison import differing
     from ..reports.document import read_comparison
     from ..reports.upgrade import changed
@@ -130,13 +130,10 @@ def compare(
         return
     earlier = read_comparison(fail_on_regression) if fail_on_regression else None
     with operation(instances, choices) as (cluster, search):
-        if earlier is not None and _base(earlier.optimal.instance) != _base(cluster.name):
-            compared = f"{fail_on_regression} compares {earlier.optimal.instance}, not {cluster.name}"
-            raise click.UsageError(f"--fail-on-regression: {compared}")
-        if earlier is not None and earlier.optimal.weight_by != cluster.snapshot.weight_by:
-            raise click.UsageError(
-                f"{fail_on_regression} requires --weight-by {earlier.optimal.weight_by or 'pods'}"
-            )
+        if earlier and (
+            problem := mismatch(earlier, cluster.name, cluster.snapshot.weight_by, "--weight-by")
+        ):
+            raise click.UsageError(f"--fail-on-regression: {fail_on_regression} {problem}")
         view = printing.view_of(cluster.snapshot)
         result = rounds.compare(
             cluster,
@@ -152,13 +149,8 @@ def compare(
     spared = comparison.without_evictions
     if comparison.optimal.stats.interrupted or (spared is not None and spared.plan.stats.interrupted):
         leave_early()
-    worse = regressions(earlier, comparison) if earlier else []
+    worse = result.regressions(earlier) if earlier else []
     for line in worse:
         complain(f"regression: {line}")
     if worse:
         sys.exit(1)
-
-
-def _base(instance: str) -> str:
-    """Return an instance's name without its folder: a file may have moved since it was compared."""
-    return instance.rstrip("/").rpartition("/")[2]

@@ -86,7 +86,6 @@ def explain(
     With --why, the answer covers all possible plans and includes a proof.
     """
     from ..api import rounds
-    from ..framework.runs.pod_names import full_name
 
     if not (instances or wants_live(instances, choices)) or len(instance_names(instances, choices)) != 1:
         raise click.UsageError("expected one INSTANCE and one POD, in this order")
@@ -112,7 +111,7 @@ def explain(
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --why")
     [(cluster, _)] = clusters(instances, choices)
-    name = full_name(cluster.snapshot, pod, printing.namespace)
+    name = rounds.pod_key(cluster, pod, printing.namespace)
     with observed() as progress:
         result = rounds.explain(cluster, name, alone=alone, limits=limits, progress=progress)
     names = (f"node/{node['node']}" for node in result.document["nodes"] if node["fits"])

@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from ..api.clusters import Cluster
     from ..models.eviction_limits import EvictionLimits, PodSelector
-    from ..models.kubernetes.features import FeatureGates
     from ..models.kubernetes.kube_version import KubeVersion
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
@@ -326,14 +325,6 @@ def _annotations(choices: Mapping[str, Any]) -> list[str]:
     return [key for key in (weight, choices.get("price")) if key]
 
 
-def live_cluster(choices: Mapping[str, Any], gates: FeatureGates) -> Snapshot:
-    """Load the live cluster for a scenario, which supplies the feature gates."""
-    from ..instances.live.cluster import live_snapshot
-
-    with progress_display() as progress:
-        return live_snapshot(target_of(choices), feature_gates=gates, watch=progress.watch)
-
-
 @contextmanager
 def operation(
     arguments: Sequence[str], choices: Mapping[str, Any]
@@ -387,16 +378,11 @@ def search_keywords(choices: Mapping[str, Any]) -> dict[str, Any]:
 
 def search_of(choices: Mapping[str, Any]) -> SolveOptions:
     """Read the search options that a command has."""
-    from ..solver.options import SolveOptions
+    from ..api.search import usable_options
 
     given = {
         name: choices.get(name)
         for name in ("time_limit", "work_limit", "workers", "seed", "prefer", "engine", "dask")
     }
     given["limits"] = limits_of(choices) if "max_evictions" in choices else None
-    search = SolveOptions(**{name: value for name, value in given.items() if value is not None})
-    if search.engine != "local":
-        from ..solver.engines.engine import require_engine
-
-        require_engine(search)
-    return search
+    return usable_options({name: value for name, value in given.items() if value is not None})

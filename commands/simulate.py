@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -13,15 +12,14 @@ from .help import Command
 from .inputs import (
     detected_version_option,
     gates_option,
-    live_cluster,
     log_loaded,
     names_or_files,
     write_notes,
 )
-from .live import live_options, refuse_stray
+from .live import live_options, refuse_stray, target_of
 from .plugin import is_plugin
 from .printing import Printing, printing
-from .voice import is_quiet
+from .voice import is_quiet, progress_display
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -97,8 +95,9 @@ def simulate(
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise click.UsageError("--log and --metrics must be different files")
     name = scenarios.NAMES[0] if scenario is None else scenario
-    live = partial(live_cluster, choices) if choices["live"] else None
-    loaded = simulations.read_scenario(name, kube_version, feature_gates, live)
+    live = target_of(choices) if choices["live"] else None
+    with progress_display() as progress:
+        loaded = simulations.read_scenario(name, kube_version, feature_gates, live, progress.watch)
     write_notes(loaded.name, loaded.snapshot.notes)
     log_loaded(loaded.snapshot)
     result = simulations.simulate(

@@ -108,9 +108,9 @@ def _loaded(
     KubestowError
         If none can be loaded.
     """
+    from ..api.studies import is_study_file
     from ..models.errors import KubestowError
     from ..models.results.study import StudiedInstance
-    from ..studies.reading import is_study
 
     live = choices["live"] or (is_plugin() and not instances)
     if not instances and not live:
@@ -130,7 +130,7 @@ def _loaded(
         try:
             loaded += [cluster for cluster, _ in clusters(group, how)]
         except KubestowError as error:
-            if group and group != ["-"] and is_study(group[0]):
+            if group and group != ["-"] and is_study_file(group[0]):
                 raise click.UsageError(f"{group[0]} is a study file: run it with --into DIR") from None
             first = first or error
             loaded.append(StudiedInstance.failed(" ".join(group) or "live", str(error)))

@@ -125,6 +125,22 @@ def test_imports_point_down(room):
     assert not wrong
 
 
+def test_commands_run_operations_only_through_the_api():
+    """From the packages that compute, commands take only the two types that they parse options into."""
+    computing = ("framework", "encoders", "solver", "simulation", "planners", "studies")
+    names = {
+        name.removeprefix("kubestow.")
+        for module in ARROWS
+        if module.partition(".")[0] in ("cli", "commands")
+        for name in imported(file_of(module))
+        if name.startswith(tuple(f"kubestow.{package}" for package in computing))
+    }
+    assert names == {
+        *("solver.options", "solver.options.SolveOptions"),
+        *("studies.external", "studies.external.ExternalScheduler"),
+    }
+
+
 @pytest.mark.parametrize("room", sorted(BELOW.keys() - {"solver", "encoders", "planners"}))
 def test_only_encoders_and_solver_know_ortools(room):
     inside = [module for module in ARROWS if module.partition(".")[0] == room]

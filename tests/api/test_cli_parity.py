@@ -12,6 +12,7 @@ from support.paths import DATA
 
 import kubestow as ks
 from kubestow.api.search import TYPES, Search
+from kubestow.api.simulations import read_scenario
 from kubestow.cli import main
 from kubestow.solver import api as solver
 
@@ -108,6 +109,28 @@ def test_check_takes_a_result_or_its_document():
     assert not ks.check(document, ks.load(FILE)).holds
 
 
+def test_regressions_equal_those_of_the_command():
+    result = ks.compare(FILE, workers=1)
+    assert result.regressions(result) == []
+    better = result.to_dict()
+    better["greedy"]["tiers"][0]["value"] += 1
+    Path("before.json").write_text(json.dumps(better))
+    [line] = result.regressions(Path("before.json"))
+    assert line.startswith("greedy: ")
+    assert f"regression: {line}\n" in run(f"compare {FILE} --workers 1 --fail-on-regression before.json")[1]
+
+
+def test_regressions_require_a_comparison_of_the_same_round():
+    result = ks.compare(FILE, workers=1)
+    for earlier, message in (
+        (ks.compare("guard-service", workers=1), f"compares guard-service, not {FILE}"),
+        (ks.compare(FILE, weight_by="cpu", workers=1), "requires weight_by cpu"),
+        (result.optimal, "must be a result of compare"),
+    ):
+        with pytest.raises(ks.KubestowError, match=f"^earlier: .*{message}"):
+            result.regressions(earlier)
+
+
 @pytest.mark.parametrize(
     "keyword, call",
     [
@@ -115,6 +138,8 @@ def test_check_takes_a_result_or_its_document():
         ("prefer", lambda: ks.greedy(FILE, prefer="fast")),
         ("selector", lambda: ks.drain(FILE, selector="a in")),
         ("against", lambda: ks.compare(FILE, against="1.36")),
+        ("context", lambda: ks.simulate("minute.yaml", context="prod")),
+        ("live", lambda: ks.simulate(read_scenario("minute.yaml", None, ""), live=True)),
         ("instance", lambda: ks.check({})),
         ("result: formatVersion", lambda: ks.check({"formatVersion": 2})),
     ],

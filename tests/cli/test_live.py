@@ -18,6 +18,7 @@ from support.fake_cluster import FakeCluster, kubeconfig, raw_objects, serving
 from support.lifecycle import marked
 from support.what_if import node, pod
 
+import kubestow as ks
 from kubestow.cli import main
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
@@ -145,6 +146,7 @@ def test_a_live_cluster_takes_the_place_of_a_scenarios(own, config, tmp_path):
     scenario.write_text(SCENARIO + own)
     words = ["simulate", str(scenario), "--live", "--kubeconfig", config, "-o", "json"]
     live = json.loads(run(*words).stdout)
+    assert ks.simulate(scenario, live=True, kubeconfig=config).to_dict() == live
     scenario.write_text(SCENARIO.replace("start", "#") + f"cluster: {{instance: {NAME}}}")
     file = json.loads(run("simulate", str(scenario), "-o", "json").stdout)
     assert live == file
