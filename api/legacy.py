@@ -1,4 +1,4 @@
-"""Functions of earlier releases whose successors have other signatures; reached through `_aliases.py`."""
+"""Code of earlier releases whose successors have other signatures; reached through `_aliases.py`."""
 
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
@@ -8,8 +8,10 @@ from ..encoders.devices.order import order_sensitive
 from ..encoders.problem import PodClass, Problem, VictimClass
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
+from ..planners.diagnosis.why.placeable import within
 from ..solver.backends.interrupts import run_interruptibly
 from ..solver.deadline import Deadline
+from ..solver.options import SolveOptions
 from .clusters import Cluster
 
 T = TypeVar("T")
@@ -28,6 +30,19 @@ def with_notes(document: dict[str, Any], snapshot: Snapshot) -> dict[str, Any]:
 def until(deadline: float, watch: ProgressListener = unwatched) -> ProgressListener:
     """Return `Deadline.enforcing`."""
     return Deadline(deadline).enforcing(watch)
+
+
+class Clock:
+    """A `Deadline` with the options whose time limit it counts down."""
+
+    def __init__(self, options: SolveOptions) -> None:
+        self._options, self._deadline = options, Deadline.after(options.time_limit)
+
+    left = property(lambda self: self._deadline.remaining)
+
+    def options(self, share: float = 1.0) -> SolveOptions:
+        """Return the options for a step that may use a share of the remaining time."""
+        return within(self._options, self._deadline, share)
 
 
 def run_or_leave(work: Callable[[], T], stop: Callable[[], None]) -> T:

@@ -12,10 +12,12 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.instances.device_objects import device_class, resource_slice
 from kubestow.instances.manifests import snapshot_of
-from kubestow.solver.deadline import OutOfTime, until
+from kubestow.solver.deadline import OutOfTime, until, use_clock
 from kubestow.solver.device_relations import device_relations
 from kubestow.solver.model.interrupts import run_or_leave
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.volume_relations import volume_relations
+from kubestow.solver.why.clock import LEAST, Clock
 
 
 def test_notes():
@@ -31,6 +33,16 @@ def test_until():
     assert heard == [("pods", 1, 2)]
     with pytest.raises(OutOfTime):
         until(-math.inf)("pods")
+
+
+def test_clock():
+    now = 0.0
+    with use_clock(lambda: now):
+        clock = Clock(SolveOptions(time_limit=10))
+        now = 4.0
+        assert (clock.left, clock.options(0.5).time_limit) == (6, 3)
+        now = 11.0
+        assert clock.options().time_limit == LEAST
 
 
 def test_run_or_leave(monkeypatch):

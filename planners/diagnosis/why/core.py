@@ -13,8 +13,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from .clock import Clock
-from .placeable import Verdict, placeable
+from ....solver.deadline import Deadline
+from .placeable import Verdict, placeable, within
 from .reasons import lifted
 
 if TYPE_CHECKING:
@@ -100,7 +100,7 @@ class CoreSearch:
         self._like = like
         self._snapshot = snapshot
         self.reasons = tuple(reasons)
-        self._clock = Clock(options)
+        self._options, self._deadline = options, Deadline.after(options.time_limit)
         self._known: dict[frozenset[int], Answer] = {}
         # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in COUNTING_DOMAINS for reason in reasons)
@@ -108,7 +108,7 @@ class CoreSearch:
     @property
     def in_time(self) -> bool:
         """Whether time is left."""
-        return not self._clock.deadline.expired
+        return not self._deadline.expired
 
     def first(self, start: Collection[Reason] | None) -> Core:
         """Find the core that is shown first; `start` is one that is known already by proof."""
@@ -167,5 +167,6 @@ class CoreSearch:
         kept = frozenset(map(id, active))
         if kept not in self._known:
             gone = [reason for reason in self.reasons if id(reason) not in kept]
-            self._known[kept] = placeable(lifted(self._snapshot, gone), self._clock.options(), self._like)
+            options = within(self._options, self._deadline)
+            self._known[kept] = placeable(lifted(self._snapshot, gone), options, self._like)
         return self._known[kept]

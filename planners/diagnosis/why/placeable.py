@@ -17,7 +17,7 @@ from ....framework.build import build_cluster
 from ....framework.rules.groups import group_of
 from ....framework.rules.supported import require_supported
 from ....models.tiers import ASKED
-from ....solver.deadline import monotonic
+from ....solver.deadline import Deadline, monotonic
 from ....solver.decomposition.search import search_round
 from ....solver.options import SolveOptions
 from ....solver.plans.objective import valuate
@@ -38,6 +38,8 @@ _FEW = 64
 """The number of pending pods tried as helpers before all of them are."""
 _SHARE = 0.4
 """Their share of the time."""
+LEAST = 0.2
+"""Seconds that a step gets although the deadline has passed: most steps finish at once."""
 
 
 class Verdict(Enum):
@@ -72,6 +74,11 @@ class Answer:
     def places(self) -> bool:
         """Whether there is a plan that places the pod."""
         return self.verdict is Verdict.YES
+
+
+def within(options: SolveOptions, deadline: Deadline, share: float = 1.0) -> SolveOptions:
+    """Return the options for a step that may use a share of the remaining time."""
+    return replace(options, time_limit=max(share * deadline.remaining, LEAST))
 
 
 def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = None) -> Answer:

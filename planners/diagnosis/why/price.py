@@ -12,14 +12,15 @@ from typing import TYPE_CHECKING, Any
 from ....models.tiers import ASKED
 from ....solver.api import solve_both, solve_round
 from .evidence import evidence_of, placement
+from .placeable import within
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....models.plan import Plan, Tier
     from ....models.snapshot import Snapshot
-    from ....solver.options import ProgressCallback
-    from .clock import Clock
+    from ....solver.deadline import Deadline
+    from ....solver.options import ProgressCallback, SolveOptions
     from .placeable import Answer
 
 _FIRST = 0.55
@@ -27,7 +28,11 @@ _FIRST = 0.55
 
 
 def price(
-    snapshot: Snapshot, answer: Answer, clock: Clock, progress: ProgressCallback | None
+    snapshot: Snapshot,
+    answer: Answer,
+    options: SolveOptions,
+    deadline: Deadline,
+    progress: ProgressCallback | None,
 ) -> dict[str, Any]:
     """Return a placeable pod's outcome in the best plan, or the cost of placing it.
 
@@ -37,8 +42,6 @@ def price(
         The round, with the pods as `asked`.
     answer : Answer
         A plan that places one of them, used as the answer if no time is left.
-    clock : Clock
-        The time of the whole question.
 
     Returns
     -------
@@ -47,14 +50,14 @@ def price(
     """
     keys = frozenset(snapshot.asked)
     placeable = {"answer": "placeable", **placement(answer)}
-    if clock.deadline.expired:
+    if deadline.expired:
         return placeable
-    best, greedy = solve_both(replace(snapshot, asked=()), clock.options(_FIRST), progress)
+    best, greedy = solve_both(replace(snapshot, asked=()), within(options, deadline, _FIRST), progress)
     if keys & best.placed().keys():
         return {"answer": "placed", **_placed(best, greedy, keys)}
-    if best.stats.interrupted or clock.deadline.expired:
+    if best.stats.interrupted or deadline.expired:
         return placeable
-    forced = solve_round(snapshot, clock.options(), progress, known=answer.outcome).plan
+    forced = solve_round(snapshot, within(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
         return placeable  # greedy's outcome, which is no plan, was better than every plan that was found
     tiers = list(zip(best.tiers, (tier for tier in forced.tiers if tier.name != ASKED), strict=True))

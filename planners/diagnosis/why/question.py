@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Any
 
 from ....framework.build import build_cluster
 from ....framework.rules.supported import require_supported
+from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
 from ....solver.plans.document import limits_of
-from .clock import Clock
 from .core import CoreSearch, find_core
 from .cores import other_cores
 from .counting import counting_proof, covering
 from .domains import counting_proof_of_group, covering_of_group, domain_counts
 from .evidence import placement, without
 from .helpers import together
-from .placeable import Verdict, placeable
+from .placeable import Verdict, placeable, within
 from .price import price
 from .reasons import reasons_of
 from .spread_counts import counts_of
@@ -73,7 +73,7 @@ def why(
         If nothing of that name is pending.
     """
     options = options or SolveOptions()
-    clock = Clock(options)
+    deadline = Deadline.after(options.time_limit)
     if options.limits:
         snapshot = replace(snapshot, limits=options.limits)
     cluster = build_cluster(snapshot)
@@ -90,15 +90,15 @@ def why(
     reasons = reasons_of(subject)
     counted = covering(subject, reasons) or covering_of_group(subject, reasons)
     if counted is None:
-        answer = placeable(asked, clock.options(), cluster)
+        answer = placeable(asked, within(options, deadline), cluster)
         if answer.verdict is Verdict.YES:
             found = {"answer": "placeable", **placement(answer)}
             if told is not None:
                 told({**document, **found})
-            return {**document, **(found if headline else price(asked, answer, clock, progress))}
+            return {**document, **(found if headline else price(asked, answer, options, deadline, progress))}
         if answer.verdict is Verdict.OPEN:
-            return {**document, **_by_itself(asked, subject, clock)}
-    search = CoreSearch(asked, reasons, clock.options(), cluster)
+            return {**document, **_by_itself(asked, subject, options, deadline)}
+    search = CoreSearch(asked, reasons, within(options, deadline), cluster)
     core = search.first(counted)
     document |= _impossible(subject, core)
     if cores > 1 and core.proven:
@@ -135,7 +135,9 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
     return {"core": rows, "proof": proof or {"kind": "search"}}
 
 
-def _by_itself(asked: Snapshot, subject: Subject, clock: Clock) -> dict[str, Any]:
+def _by_itself(
+    asked: Snapshot, subject: Subject, options: SolveOptions, deadline: Deadline
+) -> dict[str, Any]:
     """Answer with only the running pods present, if the effect of other pending pods is undecided.
 
     If the pods can be placed there, they can in the whole round too, and the core is empty.
@@ -146,5 +148,5 @@ def _by_itself(asked: Snapshot, subject: Subject, clock: Clock) -> dict[str, Any
     cluster = build_cluster(alone, like=subject.cluster)
     single = find_subject(cluster, subject.name.partition(" ")[2])
     reasons = reasons_of(single)
-    core = find_core(alone, reasons, clock.options(), covering(single, reasons), cluster)
+    core = find_core(alone, reasons, within(options, deadline), covering(single, reasons), cluster)
     return {**_impossible(single, core), "answer": "open", "beside": "what runs" if core.proven else None}
