@@ -358,6 +358,16 @@ RENAMED: Final[dict[str, str]] = {
     "solver.plans:fallbacks_of": "solver.plans.document:fallbacks_of",
     "solver.search.domain_relaxation:FromAfar": "DomainRelaxation",
     "instances.what_if.nodes:HOST": "models.lifecycle.node_factory:HOST",
+    "api.arguments:whole": "integer",
+    "instances.live.client:Answer": "Response",
+    "models.recount:counted_anew": "with_recounted_budgets",
+    "models.surplus:who_goes_first": "deletion_rank",
+    "simulation.group_conditions:tell_unit": "write_conditions",
+    "solver.plans.making_room:Room": "AwaitedVictims",
+    "solver.plans.making_room:room_of": "awaited_victims",
+    "solver.suggest.trial:Room": "Feasibility",
+    "solver.why.placeable:Answer": "Placeability",
+    "studies.results:Answer": "CaseResults",
     "solver.search:Search": "solver.search.tier_search:Search",
 }
 """`module:OldName` to `NewName`, or to `other.module:Name` if the name left the module.

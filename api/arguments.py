@@ -8,7 +8,7 @@ from numbers import Integral
 from ..models.errors import KubestowError
 
 
-def whole(name: str, value: object, least: int) -> None:
+def integer(name: str, value: object, least: int) -> None:
     """Require an integer that is not below a minimum.
 
     Raises

@@ -12,7 +12,7 @@ from ..models.inputs.step_costs import StepCosts
 from ..models.results.rebalance import GOALS
 from ..solver.failures import collected
 from .advice import Advice
-from .arguments import listed, one_of, text, whole
+from .arguments import integer, listed, one_of, text
 from .clusters import Instance, cluster_from
 from .notes import noted
 from .observer import hooks, observer
@@ -67,7 +67,7 @@ def suggest(
     from ..planners.diagnosis.suggest.question import suggest as find
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
-    whole("alternatives", alternatives, 1)
+    integer("alternatives", alternatives, 1)
     if name is not None:
         text("name", name)
     listed("node_groups", node_groups)
@@ -166,7 +166,7 @@ def drain(
         for each in nodes:
             text("nodes", each)
     if rolling is not None:
-        whole("rolling", rolling, 1)
+        integer("rolling", rolling, 1)
     try:
         labels = parse_selector(selector) if isinstance(selector, str) else selector
     except ValueError as error:
@@ -216,7 +216,7 @@ def rebalance(
 
     one_of("goal", goal, GOALS)
     if max_moves is not None:
-        whole("max_moves", max_moves, 0)
+        integer("max_moves", max_moves, 0)
     text("price", price)
     if least is not None:
         one_of("least", least, ("memory",))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
 from ..models.progress import ProgressListener, unwatched
 from ..models.snapshot import Snapshot
-from .arguments import listed, text, whole
+from .arguments import integer, listed, text
 from .frames import Frame, frame
 from .shown import Shown
 
@@ -289,7 +289,7 @@ def generate(
     from ..instances.manifests import snapshot_of
 
     version = release(kube_version)
-    whole("seed", seed, 0)
+    integer("seed", seed, 0)
     text("family", family)
     made = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
     return Cluster(replace(made, kube_version=version))

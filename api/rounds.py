@@ -12,7 +12,7 @@ from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
 from ..planners.certificates.certifier import certify
 from ..solver.failures import collected
-from .arguments import text, whole
+from .arguments import integer, text
 from .builders.pods import PodBuilder
 from .checks import stored
 from .clusters import Cluster, Instance, cluster_from, release, weighted
@@ -270,9 +270,11 @@ def why(
         observer(progress).announce(f"{place_found(found)}; computing the cost to other pods")
 
     text("name", name)
-    whole("cores", cores, 1)
+    integer("cores", cores, 1)
     options, cluster = search_options(search), cluster_from(instance)
-    document = ask(cluster.snapshot, name, options, progress, told=placeable, headline=headline, cores=cores)
+    document = ask(
+        cluster.snapshot, name, options, progress, on_placeable=placeable, headline=headline, cores=cores
+    )
     return Answer(noted_dict(document, cluster.notes))
 
 
@@ -347,7 +349,7 @@ def fit(
     from ..planners.capacity.fit import fit as fit_copies
 
     if most is not None:
-        whole("most", most, 1)
+        integer("most", most, 1)
     options, cluster = search_options(search), cluster_from(instance)
     snapshot = cluster.snapshot
     if isinstance(pod, Path) or (isinstance(pod, str) and _names_file(pod, snapshot)):

@@ -207,4 +207,4 @@ def _terms(pod: Pod) -> Iterator[PodAffinityTerm]:
         for each in (affinity.pod_affinity, affinity.pod_anti_affinity):
             if each is not None:
                 yield from each.required
-                yield from (wish.pod_affinity_term for wish in each.preferred)
+                yield from (soft.pod_affinity_term for soft in each.preferred)

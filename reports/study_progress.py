@@ -91,8 +91,8 @@ def pace(study: Pace) -> str:
     """Return rate and time left, as far as they are known."""
     if study.rate is None or study.left is None:
         return "no run has finished yet"
-    often = f"{study.rate:.1f} runs/s" if study.rate >= 1 else f"{60 * study.rate:.1f} runs/min"
-    return f"{often}, {duration(study.left)} left"
+    rate = f"{study.rate:.1f} runs/s" if study.rate >= 1 else f"{60 * study.rate:.1f} runs/min"
+    return f"{rate}, {duration(study.left)} left"
 
 
 def describe(study: Pace) -> str:

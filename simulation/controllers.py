@@ -16,7 +16,7 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
 from ..models.lifecycle.jobs import job_labels, retries_left
 from ..models.lifecycle.owners import owned_by
-from ..models.lifecycle.surplus import ordinal_of, who_goes_first
+from ..models.lifecycle.surplus import deletion_rank, ordinal_of
 from .agenda import LATE
 from .disruptions import Disruptions
 from .offspring import Key, Offspring
@@ -153,7 +153,7 @@ class Controllers:
                 return
         surplus = len(active) - item.spec.replicas
         if surplus > 0:
-            for pod in sorted(active, key=who_goes_first)[:surplus]:
+            for pod in sorted(active, key=deletion_rank)[:surplus]:
                 self._disruptions.delete(pod)
 
     def _deployment(self, item: Deployment) -> None:
@@ -183,9 +183,9 @@ class Controllers:
         if newest.spec.replicas > spec.replicas:
             self._resize(newest, spec.replicas)
         elif newest.spec.replicas < spec.replicas:
-            room = spec.replicas + surge - total
-            if room > 0:
-                self._resize(newest, min(spec.replicas, newest.spec.replicas + room))
+            allowed_surge = spec.replicas + surge - total
+            if allowed_surge > 0:
+                self._resize(newest, min(spec.replicas, newest.spec.replicas + allowed_surge))
         available = sum(self._available(each) for each in (newest, *others))
         spare = available - (spec.replicas - unavailable)
         for each in others:

@@ -217,7 +217,7 @@ class Follower:
                 pod = None
             elif seat is None or seat.uid != identity(pod) or not pod.spec.node_name:
                 shape = self.shapes.of(pod)
-            elif seat.pod is None or self.shapes.alike(seat.pod, pod):
+            elif seat.pod is None or self.shapes.equivalent(seat.pod, pod):
                 shape = seat.kind.shape
             else:
                 shape = self.shapes.of(pod)
@@ -340,14 +340,14 @@ class Follower:
         live = [pod for pod in self._objects.all(Pod) if self._plays(pod)]
         shapes = [self.shapes.of(pod) for pod in live]
         self.shapes.keep(live)
-        often = Counter(shapes)
+        counts = Counter(shapes)
         first: dict[Hashable, Pod] = {}
         seats: list[Pod] = []
         for pod, shape in zip(live, shapes, strict=True):
             first.setdefault(shape, pod)
             seats.append(_unbound(pod))
         spare: list[Hashable] = []
-        for shape, number in often.items():
+        for shape, number in counts.items():
             if number > 1:
                 spare += [shape] * number
         seats += [_unbound(first[shape]) for shape in spare]

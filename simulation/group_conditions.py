@@ -15,7 +15,7 @@ _OF_TREES: Final = "CompositePodGroupInitiallyScheduled"
 _NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason="Unschedulable")
 
 
-def tell_unit(world: World, unit: UnitName, condition: Condition, bound: Collection[str]) -> None:
+def write_conditions(world: World, unit: UnitName, condition: Condition, bound: Collection[str]) -> None:
     """Write the outcome of a group, or of all groups of a tree, that was tried as a unit.
 
     Parameters

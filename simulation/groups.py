@@ -30,14 +30,14 @@ from ..models.kubernetes.pod import Pod, PodSchedulingGate
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.snapshot import Snapshot
 from .effects import Effects
-from .group_conditions import tell_unit
+from .group_conditions import write_conditions
 from .listeners import Whereabouts
 from .snapshots import snapshot_of_store
 
 _MANY: Final = 100
 """The number of cycles of one group within one second that triggers a note."""
 
-_HELD: Final = PodSchedulingGate(name="simulate.kubestow/held")
+_GATE: Final = PodSchedulingGate(name="simulate.kubestow/held")
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +113,7 @@ class Groups:
             self._world.queue.activate(members)
 
     def waits(self, pod: Pod) -> bool:
-        """Whether a pod's group waits for others to leave (`make_room`)."""
+        """Whether a pod's group waits for others to leave (`nominate_and_preempt`)."""
         name = self.name(pod)
         return name is not None and name in self._leaving
 
@@ -145,7 +145,7 @@ class Groups:
         together = frozenset(self._trees.groups(name))
         # A pod that is gated for another reason counts as a member, but is not tried.
         pods = tuple(
-            _held(pod) if pod.key not in items and group_name(pod) in together else pod
+            _gated(pod) if pod.key not in items and group_name(pod) in together else pod
             for pod in snapshot.pods
         )
         cluster = build_cluster(replace(snapshot, pods=pods))
@@ -214,7 +214,7 @@ class Groups:
                 )
         if decision.condition is not None:
             bound = [member.item.pod for member in decision.members if member.outcome == "bound"]
-            self.tell(decision.name, decision.condition, bound)
+            self.write_condition(decision.name, decision.condition, bound)
         if decision.victims:
             world.record.metrics.preemption_attempts += 1
             world.record.metrics.victims.observe(len(decision.victims))
@@ -224,7 +224,7 @@ class Groups:
         for victim, preemptor in decision.victims:
             self._disruptions.preempt(victim, preemptor, guarded=self._effects.guarded(victim, preemptor))
 
-    def make_room(
+    def nominate_and_preempt(
         self,
         name: UnitName,
         members: Sequence[tuple[QueuedPod, str]],
@@ -255,10 +255,10 @@ class Groups:
             if not removed or not victim.spec.node_name:
                 self._left(identity(victim))
 
-    def tell(self, name: UnitName, condition: Condition, bound: Iterable[Pod]) -> None:
+    def write_condition(self, name: UnitName, condition: Condition, bound: Iterable[Pod]) -> None:
         """Write the condition of a group, or those of a tree's groups, members of which were bound."""
         keys = {group.key for pod in bound if (group := group_name(pod)) is not None}
-        tell_unit(self._world, name, condition, keys)
+        write_conditions(self._world, name, condition, keys)
 
     def _count(self, name: UnitName) -> None:
         second = self._world.clock.now // SECOND
@@ -278,7 +278,7 @@ def _rejectors(own: Cycle) -> frozenset[str]:
     return frozenset() if own.error or own.result is None else frozenset(own.result.plugins)
 
 
-def _held(pod: Pod) -> Pod:
+def _gated(pod: Pod) -> Pod:
     if pod.spec.node_name or pod.spec.scheduling_gates:
         return pod
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update={"scheduling_gates": (_HELD,)})})
+    return pod.model_copy(update={"spec": pod.spec.model_copy(update={"scheduling_gates": (_GATE,)})})

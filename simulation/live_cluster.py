@@ -241,14 +241,16 @@ def _differ_in_closing_only(old: Node, new: Node) -> bool:
         return False
     if old.spec.taints is not new.spec.taints and _soft_taints(old) != _soft_taints(new):
         return False
-    return _alike_but(old.spec, new.spec, _CLOSING) and _alike_but(old.status, new.status, _UNHEARD)
+    return _equal_except(old.spec, new.spec, _CORDON_FIELDS) and _equal_except(
+        old.status, new.status, _IGNORED_STATUS
+    )
 
 
-_CLOSING: Final = frozenset({"taints", "unschedulable"})
-_UNHEARD: Final = frozenset({"conditions"})
+_CORDON_FIELDS: Final = frozenset({"taints", "unschedulable"})
+_IGNORED_STATUS: Final = frozenset({"conditions"})
 
 
-def _alike_but(old: KubeModel, new: KubeModel, fields: frozenset[str]) -> bool:
+def _equal_except(old: KubeModel, new: KubeModel, fields: frozenset[str]) -> bool:
     """Whether two parts of an object are equal in all other fields than some."""
     if old is new:
         return True

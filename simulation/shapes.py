@@ -97,11 +97,11 @@ class Shapes:
             metadata.namespace,
             found.label_pairs,
             None if owner is None else (owner.api_version, owner.kind, owner.name),
-            self.held(pod) if found.may_fall_back and not spec.node_name else _NOTHING,
+            self.criteria_met(pod) if found.may_fall_back and not spec.node_name else _NOTHING,
             metadata.key if found.unlike or pod.status.container_statuses or pod.status.resources else "",
         )
 
-    def alike(self, old: Pod, new: Pod) -> bool:
+    def equivalent(self, old: Pod, new: Pod) -> bool:
         """Whether two versions of a pod differ only in their node and time-dependent state."""
         if old.metadata is not new.metadata:
             if old.metadata.labels != new.metadata.labels:
@@ -114,7 +114,7 @@ class Shapes:
         """Forget the specifications of all other pods; these have been asked about."""
         self._specs = {id(pod.spec): self._specs[id(pod.spec)] for pod in pods}
 
-    def held(self, pod: Pod) -> frozenset[str]:
+    def criteria_met(self, pod: Pod) -> frozenset[str]:
         """Return the fallback criteria that hold for a pod now."""
         name = pod.spec.scheduler_name
         args = self._spread_args.get(name)
@@ -136,8 +136,8 @@ class Shapes:
         constraints = pod.spec.topology_spread_constraints
         if not constraints and by_default:
             constraints = self._spread_args[pod.spec.scheduler_name].default_constraints
-        held = self.held(pod)
-        return [c.topology_key for c in constraints if c.is_hard and falls_back(c.fallback_criteria, held)]
+        met = self.criteria_met(pod)
+        return [c.topology_key for c in constraints if c.is_hard and falls_back(c.fallback_criteria, met)]
 
     def _spec(self, pod: Pod) -> _Spec:
         """Return the cached properties of a pod's specification."""

@@ -61,7 +61,7 @@ def results_of(rows: Iterable[StudyRow]) -> list[Result]:
 
 
 @dataclass(frozen=True)
-class Answer:
+class CaseResults:
     """The results for one instance and variant.
 
     Attributes
@@ -85,7 +85,7 @@ class Answer:
         return self.greedy.first.scheduler
 
 
-def answers_of(results: Iterable[Result]) -> list[Answer]:
+def answers_of(results: Iterable[Result]) -> list[CaseResults]:
     """Return the answers of all instances that both schedulers have solved, in the order of the runs.
 
     Seeds repeat the same search, so their best plan represents them.
@@ -105,5 +105,5 @@ def answers_of(results: Iterable[Result]) -> list[Answer]:
             # Rows of different versions may have different tiers.
             comparable = (result for result in known if result.names == other.names)
             best = min(comparable, key=lambda result: (result.vector, not result.proven), default=other)
-            found.append(Answer(variant, best.first.family, instance, best, other))
+            found.append(CaseResults(variant, best.first.family, instance, best, other))
     return found

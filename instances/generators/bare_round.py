@@ -68,10 +68,10 @@ class BareRound:
         self.apps: dict[str, list[Manifest]] = {}
         self._wait(nodes * pods_per_node, apps, priorities, free * utilisation)
 
-    def _fill(self, node: str, room: int) -> int:
+    def _fill(self, node: str, capacity: int) -> int:
         """Add running pods to a node; return their usage."""
         used = 0
-        while (cpu := self.rng.choice([250, 500, 1000])) <= room - used:
+        while (cpu := self.rng.choice([250, 500, 1000])) <= capacity - used:
             used += cpu
             app = f"old-{self.rng.randrange(_RUNNING_APPS)}"
             pod = _pod(f"{app}-{len(self.running):04d}", app, cpu, cpu, 0, created=0)

@@ -77,10 +77,10 @@ class _Tree:
         parts = []
         for _ in range(rng.choice([1, 1, 2, 3])):
             cpu = rng.choice([1, 1, 2, 2, 3])
-            room = sum(left // cpu for left in free.values())
-            if not room:
+            most = sum(left // cpu for left in free.values())
+            if not most:
                 break
-            pods = room if rng.random() < 0.5 else rng.randint(1, room)
+            pods = most if rng.random() < 0.5 else rng.randint(1, most)
             parts.append((pods, cpu))
             for name in sorted(free, key=free.__getitem__, reverse=True):
                 taken = min(pods, free[name] // cpu)

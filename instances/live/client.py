@@ -31,7 +31,7 @@ _HEADERS: Final = {"Accept": "application/json", "Accept-Encoding": "gzip", "Use
 _SHOWN: Final = 300
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     """A server's response, and the time on its clock (None if it sent none)."""
 
     document: dict[str, Any]
@@ -80,7 +80,7 @@ class Client:
             self._connection.close()
             self._connection = None
 
-    def get(self, path: str, query: Mapping[str, str] | None = None) -> Answer:
+    def get(self, path: str, query: Mapping[str, str] | None = None) -> Response:
         """Return the answer to a GET request.
 
         Raises
@@ -119,14 +119,14 @@ class Client:
         return response, response.read()
 
 
-def _answer(path: str, response: HTTPResponse, body: bytes) -> Answer:
+def _answer(path: str, response: HTTPResponse, body: bytes) -> Response:
     try:
         document = orjson.loads(unpack(path, body))
     except orjson.JSONDecodeError:
         document = None
     if not isinstance(document, dict):
         raise KubestowError(f"the response to {path} is not a JSON object; check the API server address")
-    return Answer(document, _time(response.headers.get("Date", "")))
+    return Response(document, _time(response.headers.get("Date", "")))
 
 
 def _time(text: str) -> datetime | None:

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from ...models.errors import KubestowError
-from .client import Answer, Client, Refused
+from .client import Client, Refused, Response
 
 LIMIT: Final = 500
 """Objects in a page."""
@@ -26,7 +26,7 @@ class Page(NamedTuple):
     """A part of a list; `torn` if its resource version differs from the previous part's."""
 
     items: list[dict[str, Any]]
-    answer: Answer
+    answer: Response
     torn: bool
 
 
@@ -74,7 +74,7 @@ def pages(client: Client, path: str) -> Iterator[Page]:
         tokens.add(token)
 
 
-def _items(answer: Answer, path: str, number: int) -> list[dict[str, Any]]:
+def _items(answer: Response, path: str, number: int) -> list[dict[str, Any]]:
     items = answer.document.get("items")
     if items is None:
         return []

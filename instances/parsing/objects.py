@@ -43,7 +43,7 @@ class Objects:
     ----------
     watch : ProgressListener
         Receives progress in objects validated.
-    hear : callable, optional
+    on_object : callable, optional
         Takes each object that is read and its raw form; a newer copy of an object is passed again.
 
     Attributes
@@ -61,10 +61,10 @@ class Objects:
     def __init__(
         self,
         watch: ProgressListener = unwatched,
-        hear: Callable[[AnyObject, dict[str, Any]], object] | None = None,
+        on_object: Callable[[AnyObject, dict[str, Any]], object] | None = None,
     ) -> None:
         self._watch = watch
-        self._hear = hear
+        self._on_object = on_object
         self.ignored: Counter[str] = Counter()
         self.unknown = UnknownFields()
         self.clock = Clock()
@@ -172,8 +172,8 @@ class Objects:
         self.unknown.look_at(model, raw, lambda: f"{file}: {title(item)}")
         if self._is_newest(file, place, item, raw):
             self.include(file, item, place)
-            if self._hear is not None:
-                self._hear(item, raw)
+            if self._on_object is not None:
+                self._on_object(item, raw)
 
     def _is_newest(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
         """Whether to keep an object. Collectors such as must-gather save some twice, at different times."""

@@ -60,9 +60,9 @@ class UnknownFields:
         lines = []
         for kind, number in self._count.most_common(_MOST_NOTES):
             where, found = self._first[kind]
-            often = "" if number == 1 else f" (and {number - 1} more like it)"
+            repeats = "" if number == 1 else f" (and {number - 1} more like it)"
             hint = f"; did you mean {found.nearest}?" if found.nearest else ""
-            lines.append(f"{where}: {found.path}: unknown field ignored{often}{hint}")
+            lines.append(f"{where}: {found.path}: unknown field ignored{repeats}{hint}")
         if len(self._count) > _MOST_NOTES:
             lines.append(f"{len(self._count) - _MOST_NOTES} other unknown fields are ignored, too")
         return lines

@@ -137,9 +137,9 @@ class _Node:
         return cls(row.text("sn"), row.count("cpu_milli"), row.count("memory_mib"), gpus, row.text("model"))
 
     def objects(self, options: OpenbOptions) -> Iterator[Manifest]:
-        room = {"cpu": f"{self.cpu_milli}m", "memory": f"{self.memory_mib}Mi", "pods": _POD_SLOTS}
+        allocatable = {"cpu": f"{self.cpu_milli}m", "memory": f"{self.memory_mib}Mi", "pods": _POD_SLOTS}
         if self.gpus and options.gpus == "summed":
-            room[GPU_MILLI] = str(WHOLE_GPU * self.gpus)
+            allocatable[GPU_MILLI] = str(WHOLE_GPU * self.gpus)
         labels = {"kubernetes.io/hostname": self.name}
         if self.model:
             labels[MODEL_LABEL] = self.model
@@ -147,7 +147,7 @@ class _Node:
             "apiVersion": "v1",
             "kind": "Node",
             "metadata": {"name": self.name, "labels": labels},
-            "status": {"allocatable": room, "capacity": dict(room)},
+            "status": {"allocatable": allocatable, "capacity": dict(allocatable)},
         }
         if self.gpus and options.gpus == "devices":
             cards = [self._device(k) for k in range(self.gpus)]

@@ -17,7 +17,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.leaving import without_pods
 from ...models.lifecycle.pod_factory import with_new_pods
-from ...models.lifecycle.surplus import ordinal_of, who_goes_first
+from ...models.lifecycle.surplus import deletion_rank, ordinal_of
 from ...models.validation import title
 from ..crowds import MOST_PODS
 from ..expand import expand_workload
@@ -78,7 +78,7 @@ def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
         last = start + item.spec.replicas
         return [pod.key for pod in sorted(active, key=ordinal_of, reverse=True) if ordinal_of(pod) >= last]
     wanted: int = (item.spec.parallelism if isinstance(item, Job) else item.spec.replicas) or 0
-    return [pod.key for pod in sorted(active, key=who_goes_first)[: max(0, len(active) - wanted)]]
+    return [pod.key for pod in sorted(active, key=deletion_rank)[: max(0, len(active) - wanted)]]
 
 
 class _Family:

@@ -15,9 +15,9 @@ from ..kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from ..snapshot import Snapshot
 
 
-def counted_anew(before: Snapshot, after: Snapshot) -> Snapshot:
+def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
     """Return the later snapshot, with the budgets affected by the change recomputed."""
-    if _counts_alike(before, after):
+    if _same_budget_inputs(before, after):
         return after
     known = {budget.key: budget for budget in before.pod_disruption_budgets}
     was = {budget.key: budget.status for budget in _counted(before)}
@@ -29,7 +29,7 @@ def counted_anew(before: Snapshot, after: Snapshot) -> Snapshot:
     return replace(after, pod_disruption_budgets=tuple(budgets))
 
 
-def _counts_alike(before: Snapshot, after: Snapshot) -> bool:
+def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     """Whether a budget's inputs are unchanged: its pods, their workloads and its own spec."""
     return (
         all(getattr(before, name) is getattr(after, name) for name in _WORKLOADS)

@@ -6,7 +6,7 @@ Source: kubernetes pkg/controller/controller_utils.go (ActivePods).
 from ..kubernetes.pod import Pod
 
 
-def who_goes_first(pod: Pod) -> tuple[bool, bool, float]:
+def deletion_rank(pod: Pod) -> tuple[bool, bool, float]:
     """Return the rank of a surplus pod: unbound ones first, then those that do not run, then the newest."""
     created = pod.metadata.creation_timestamp
     return (

@@ -76,7 +76,7 @@ class _Translation:
         self._slots = {pod: str(slot) for slot, pod in enumerate(pods)}
         self._location = {pod: pod.node for pod in pods}
         self._draining = set(moves.execution.emptied)
-        self._held: set[str] = set()  # cordoned to keep pending pods away from freed capacity
+        self._reserved: set[str] = set()  # cordoned to keep pending pods away from freed capacity
 
     def operations(self) -> Iterator[Operation]:
         pods, emptied = self._execution.pods, self._execution.emptied
@@ -105,19 +105,23 @@ class _Translation:
         for step in run:
             if step.cordon and step.cordon not in self._draining:
                 self._draining.add(step.cordon)
-                self._held.discard(step.cordon)
+                self._reserved.discard(step.cordon)
                 yield from _on_nodes("cordon", "cordon {}", [step.cordon])
             elif step.uncordon:
                 self._draining.discard(step.uncordon)
                 yield from _on_nodes("maintain", "verify that {} is empty, and run MAINTAIN", [step.uncordon])
-                self._held.discard(step.uncordon)
+                self._reserved.discard(step.uncordon)
                 if self._gates:
                     yield from _on_nodes("uncordon", "uncordon {}", [step.uncordon])
             elif step.mark:
                 pod = self._named[step.mark]
                 source = self._location[pod]
-                if self._gates and self._execution.contested and source not in self._draining | self._held:
-                    self._held.add(source)
+                if (
+                    self._gates
+                    and self._execution.contested
+                    and source not in self._draining | self._reserved
+                ):
+                    self._reserved.add(source)
                     yield from _on_nodes("cordon", "cordon {} to keep pending pods away", [source])
                 yield self._on_pod("evict", "evict {} from {}", pod, source)
             elif step.leave:
@@ -140,8 +144,8 @@ class _Translation:
         for pod, node in targets.items():
             if pod.ordinal is not None:  # created only once its predecessor is ready
                 yield from self._nominate(pod, node)
-            if node in self._held or not self._gates:
-                self._held.discard(node)
+            if node in self._reserved or not self._gates:
+                self._reserved.discard(node)
                 yield from _on_nodes("uncordon", "uncordon {}", [node])
             if self._gates and self._is_recreated(pod):
                 yield self._on_pod("release", "lift the gate of the new {}", pod)

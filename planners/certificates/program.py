@@ -51,7 +51,7 @@ class Program:
             self.sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
         return variables
 
-    def hold(self, tier: str, cost: int) -> None:
+    def fix(self, tier: str, cost: int) -> None:
         """Restrict the program to plans that cost no more in a tier."""
         terms = self.costs.get(tier, Counter())
         if cost == 0 and all(a > 0 for a in terms.values()):

@@ -172,15 +172,15 @@ class Relaxation(Program):
             for k in self.kinds
             if pods[k.pod].pod.spec.affinity or hard_constraints(cluster, k.pod)
         }
-        alike: dict[Hashable, list[int]] = defaultdict(list)
+        equivalent: dict[Hashable, list[int]] = defaultdict(list)
         for v in victims:
             info = pods[v]
             charged[v] = [b for b in charged.get(v, ()) if counts[b] > every[b].allowed]
             cost = (info.priority, info.guard, info.terminating, *charged[v])
             labels = info.label_cls if info.label_cls in coupled else None
-            alike[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
+            equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
         drawn: dict[str, Counter[int]] = defaultdict(Counter)
-        for members in alike.values():
+        for members in equivalent.values():
             info, size, own = pods[members[0]], len(members), [every[b] for b in charged[members[0]]]
             level = belonging_level(cluster.levels, info.priority)
             breaking = belonging_level(cluster.levels, info.priority, info.guard) if own else None

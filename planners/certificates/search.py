@@ -50,7 +50,7 @@ def certificates_of(cluster: Cluster, plan: Plan, until: Deadline) -> Iterator[C
             share = until.fraction(1 if tier is wanted[-1] else 0.5)
             if cases := _Search(verifier, tier, share).prove(()):
                 yield Certificate(tier=tier.name, cases=tuple(cases))
-        verifier.hold(tier)
+        verifier.fix(tier)
 
 
 class _Search:

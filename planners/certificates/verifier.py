@@ -44,16 +44,16 @@ def certifiable(cluster: Cluster, tier: Tier) -> bool:
 
 
 class Verifier:
-    """Takes the tiers of a plan in their order: `verify` one if it has a certificate, then `hold` it."""
+    """Takes the tiers of a plan in order: `verify` one if it has a certificate, then `fix` its value."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.model = Relaxation(cluster)
         add_topology_rows(self.model)
         self.rounding = cache(partial(Rounding, self.model))
 
-    def hold(self, tier: Tier) -> None:
+    def fix(self, tier: Tier) -> None:
         """Consider only plans that are at least as good in this tier from now on."""
-        self.model.hold(tier.name, cost_of(tier, tier.value))
+        self.model.fix(tier.name, cost_of(tier, tier.value))
         self.rounding.cache_clear()
 
     def verify(self, tier: Tier, certificate: Certificate) -> None:

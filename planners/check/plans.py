@@ -95,7 +95,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
         else:
             yield Finding(claim, None, "no certificate: rests on CP-SAT and kubestow's search")
         if verifier:
-            verifier.hold(tier)
+            verifier.fix(tier)
     for name in sorted(certificates.keys() - better.keys()):
         yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
 

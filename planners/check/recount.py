@@ -160,8 +160,8 @@ def _of_request(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapp
     resource = reason["facts"]["resource"]
     wanted = pod_requests(proved.pod).get(resource, 0)
     offered = in_units(node.status.allocatable).get(resource, 0)
-    held = sum(held_requests(pod, proved.gates).get(resource, 0) for pod in _here(proved, node))
-    return _short(row, resource, wanted, offered, held)
+    used = sum(held_requests(pod, proved.gates).get(resource, 0) for pod in _here(proved, node))
+    return _short(row, resource, wanted, offered, used)
 
 
 def _of_slot(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
@@ -169,15 +169,15 @@ def _of_slot(proved: Proved, node: Node, reason: Mapping[str, Any], row: Mapping
     return _short(row, "pods", 1, offered, len(_here(proved, node)))
 
 
-def _short(row: Mapping[str, Any], resource: str, wanted: int, offered: int, held: int) -> str:
+def _short(row: Mapping[str, Any], resource: str, wanted: int, offered: int, used: int) -> str:
     """Compare the numbers of a row with those that were added up here."""
     if row.get("resource") != resource:
         return f"the sums are of {resource}, not of {row.get('resource')}"
-    numbers = {"wanted": wanted, "allocatable": offered, "held": held, "free": offered - held}
+    numbers = {"wanted": wanted, "allocatable": offered, "held": used, "free": offered - used}
     for name, number in numbers.items():
         if row.get(name) != _amount(resource, number):
             return f"{name} is {_amount(resource, number)} {resource}, not {row.get(name)}"
-    return "" if wanted > offered - held else f"{resource} is sufficient"
+    return "" if wanted > offered - used else f"{resource} is sufficient"
 
 
 def _amount(resource: str, number: int) -> str:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Room:
+class AwaitedVictims:
     """The victims of each placed pod, including pods that are already terminating.
 
     Attributes
@@ -37,8 +37,8 @@ class Room:
     needed: Mapping[str, tuple[str, ...]]
 
 
-def room_of(solved: SolvedRound) -> Room:
-    """Return the room that a plan's pods take."""
+def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
+    """Return the victims of each pod that a plan places."""
     cluster, outcome = solved.cluster, solved.outcome
     pods, by = cluster.pods, outcome.victims
     if solved.plan.stats.admissible:
@@ -67,7 +67,7 @@ def room_of(solved: SolvedRound) -> Room:
     def named(found: Mapping[int, list[int]]) -> dict[str, tuple[str, ...]]:
         return {pods[i].key: tuple(pods[v].key for v in victims) for i, victims in found.items()}
 
-    return Room(
+    return AwaitedVictims(
         named({i: victims for i, victims in served.items() if i is not None}),
         named({i: victims for i, victims in needed.items() if i in outcome.placed}),
     )

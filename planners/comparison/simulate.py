@@ -21,7 +21,7 @@ from ...simulation.agenda import LATE
 from ...simulation.groups import Groups
 from ...solver.api import solve_round
 from ...solver.options import SolveOptions
-from .awaited_victims import room_of
+from .awaited_victims import awaited_victims
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from ...simulation.effects import Effects
     from ...solver.plans.outcome import SolvedRound
-    from .awaited_victims import Room
+    from .awaited_victims import AwaitedVictims
 
 
 class OptimalScheduler:
@@ -154,7 +154,7 @@ class OptimalScheduler:
 
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
         """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
-        world, plan, room = self._world, solved.plan, room_of(solved)
+        world, plan, awaited = self._world, solved.plan, awaited_victims(solved)
         stays = {entry.pod: entry for entry in plan.unschedulable}
         world.record.write(
             "Round",
@@ -167,20 +167,20 @@ class OptimalScheduler:
         groups = self._groups_of(items)
         to = {binding.pod: binding.node for binding in plan.bindings}
         to |= {nomination.pod: nomination.node for nomination in plan.nominations}
-        later = self._make_room(to, room, items, groups)
-        waits = [key for key in to if key in room.needed and groups.get(key) not in later]
+        later = self._preempt_for_groups(to, awaited, items, groups)
+        waits = [key for key in to if key in awaited.needed and groups.get(key) not in later]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
-        for key in sorted(waits, key=lambda key: key not in room.served):
-            victims = [pod for each in room.needed[key] if (pod := world.pod(each)) is not None]
+        for key in sorted(waits, key=lambda key: key not in awaited.served):
+            victims = [pod for each in awaited.needed[key] if (pod := world.pod(each)) is not None]
             world.record.metrics.preemption_attempts += 1
-            own = key in room.served
+            own = key in awaited.served
             reason = "the round preempts pods for it" if own else "preemption for it is in progress"
             self._effects.nominate(items[key], to[key], victims, _REJECTORS, reason)
         for step in plan.steps:
             if step.deallocate is not None:
                 self._effects.claims.deallocate(step.deallocate)
         for binding in plan.bindings:
-            if groups.get(binding.pod) in later or binding.pod in room.needed:
+            if groups.get(binding.pod) in later or binding.pod in awaited.needed:
                 continue
             item = items[binding.pod]
             mine = {claim.key for claim in self._effects.claims.of(item.pod)}
@@ -197,17 +197,19 @@ class OptimalScheduler:
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
             condition = Condition(type="PodGroupScheduled", status=status, reason=reason)
-            self._groups.tell(name, condition, [items[binding.pod].pod for binding in plan.bindings])
+            self._groups.write_condition(
+                name, condition, [items[binding.pod].pod for binding in plan.bindings]
+            )
 
     def _groups_of(self, items: Mapping[str, QueuedPod]) -> dict[str, UnitName]:
         """Return the groups and trees of the pods that have one, by pod."""
         named = {key: self._groups.name(item.pod) for key, item in items.items()}
         return {key: name for key, name in named.items() if name is not None}
 
-    def _make_room(
+    def _preempt_for_groups(
         self,
         to: Mapping[str, str],
-        room: Room,
+        awaited: AwaitedVictims,
         items: Mapping[str, QueuedPod],
         groups: Mapping[str, UnitName],
     ) -> set[UnitName]:
@@ -218,7 +220,7 @@ class OptimalScheduler:
             leaves = {
                 victim: key
                 for key in places
-                for victim in (*room.needed.get(key, ()), *room.served.get(key, ()))
+                for victim in (*awaited.needed.get(key, ()), *awaited.served.get(key, ()))
             }
             victims = [
                 (pod, items[preemptor].pod)
@@ -230,7 +232,7 @@ class OptimalScheduler:
             later.add(name)
             members = [(items[key], node) for key, node in places.items()]
             self._world.record.metrics.preemption_attempts += 1
-            self._groups.make_room(
+            self._groups.nominate_and_preempt(
                 name, members, victims, _REJECTORS, "the round preempts pods for its group"
             )
         return later

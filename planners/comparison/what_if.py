@@ -12,7 +12,7 @@ from ...instances.what_if.apply import changed_by
 from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
 from ...models.lifecycle.pod_factory import after_failed_attempt
-from ...models.lifecycle.recount import counted_anew
+from ...models.lifecycle.recount import with_recounted_budgets
 from ...models.progress import unwatched
 from ...models.results.what_if import (
     MadeAgain,
@@ -185,7 +185,7 @@ def settled(before: Snapshot, changed: Changed) -> tuple[Snapshot, tuple[str, ..
             pod for name in changed.new_nodes for pod in pods.of(nodes[name], changed.peers.get(name, ()))
         ]
         snapshot = replace(snapshot, pods=(*snapshot.pods, *daemons))
-    return counted_anew(before, snapshot), tuple(pod.key for pod in daemons)
+    return with_recounted_budgets(before, snapshot), tuple(pod.key for pod in daemons)
 
 
 # -- side by side ------------------------------------------------------------

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ...models.results.study_row import StudyRow
-    from ..results import Answer
+    from ..results import CaseResults
     from .bootstrap import Bootstrap
 
 _PRIORITY: Final = re.compile(r"\bpriority=(-?\d+)")
@@ -31,7 +31,7 @@ class _Gap(NamedTuple):
     proven: bool
 
 
-def gaps(answers: Sequence[Answer], bootstrap: Bootstrap) -> tuple[TierGap, ...]:
+def gaps(answers: Sequence[CaseResults], bootstrap: Bootstrap) -> tuple[TierGap, ...]:
     """Return the gap of each tier by variant and family, in the order in which they come first."""
     grouped: dict[tuple[str, str, str, str], list[_Gap]] = {}
     for answer in answers:
@@ -42,7 +42,7 @@ def gaps(answers: Sequence[Answer], bootstrap: Bootstrap) -> tuple[TierGap, ...]
     return tuple(_summary(*key, found, bootstrap) for key, found in grouped.items())
 
 
-def _gaps(answer: Answer) -> Iterator[_Gap]:
+def _gaps(answer: CaseResults) -> Iterator[_Gap]:
     """Yield the gaps of the tiers down to the first in which the schedulers differ."""
     proven = True
     for best, greedy in zip(answer.best.tiers, answer.greedy.tiers, strict=True):

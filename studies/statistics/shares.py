@@ -18,10 +18,10 @@ from ...models.results.study_report import GreedyShare
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..results import Answer
+    from ..results import CaseResults
 
 
-def shares(answers: Sequence[Answer]) -> tuple[GreedyShare, ...]:
+def shares(answers: Sequence[CaseResults]) -> tuple[GreedyShare, ...]:
     """Return each variant's share overall, and by family if it has several."""
     found = []
     for variant, scheduler in dict.fromkeys((answer.variant, answer.scheduler) for answer in answers):
@@ -35,7 +35,7 @@ def shares(answers: Sequence[Answer]) -> tuple[GreedyShare, ...]:
     return tuple(found)
 
 
-def _share(variant: str, family: str | None, answers: Sequence[Answer]) -> GreedyShare:
+def _share(variant: str, family: str | None, answers: Sequence[CaseResults]) -> GreedyShare:
     compared = [answer for answer in answers if answer.greedy.first.admissible]
     equal = [answer for answer in compared if answer.best.vector == answer.greedy.vector]
     optimal = sum(answer.best.proven for answer in equal)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def add_pods(made: Booleans) -> None:
     """Add the rows."""
     if all(_fits(made.cluster, i) for i in made.cluster.pending):
-        _room(made)
+        _capacity_rows(made)
     _victims(made)
     _budgets(made)
     for group in groups(made.cluster):
@@ -32,7 +32,7 @@ def _fits(cluster: Cluster, i: int) -> bool:
     return cluster.profile(i).calls(names.NODE_RESOURCES_FIT, "pre_filter", "filter")
 
 
-def _room(made: Booleans) -> None:
+def _capacity_rows(made: Booleans) -> None:
     """Limit the requests of a node's new pods to the capacity that the other pods finally leave.
 
     A node that holds more than it offers from the start takes nothing by that; only resources that every
@@ -54,8 +54,8 @@ def _room(made: Booleans) -> None:
             ]
             if coming:
                 leaving = [(-amount, made.gone[v]) for v, amount in running.items() if v in made.gone]
-                held = sum(running.values())
-                made.at_most([*coming, *leaving], max(int(cluster.allocatable[r][n]) - held, 0))
+                used = sum(running.values())
+                made.at_most([*coming, *leaving], max(int(cluster.allocatable[r][n]) - used, 0))
 
 
 def _victims(made: Booleans) -> None:

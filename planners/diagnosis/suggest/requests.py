@@ -150,11 +150,11 @@ def likely_most(asked: Asked, request: Request, snapshot: Snapshot) -> int:
     for r in np.flatnonzero(wanted).tolist():
         if r != row:
             fits = fits & (free[r] >= wanted[r])
-    room = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
+    units = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
     low, high = request.least, request.most
     while low < high:
         middle = (low + high + 1) // 2
-        if int((room // middle).sum()) >= copies:
+        if int((units // middle).sum()) >= copies:
             low = middle
         else:
             high = middle - 1

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from .master import Master
 from .requests import likely_most, with_amount
 from .step import Profile
-from .trial import Outcome, Room
+from .trial import Feasibility, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -139,11 +139,11 @@ class Search:
         return steps
 
     def _still(self, trial: Trial, steps: tuple[Step, ...]) -> bool:
-        if trial.outcome is Outcome.NO_ROOM:
-            room = self._trials.room(steps)
-            if room is Room.NEVER or room is trial.room is Room.NONE:
+        if trial.outcome is Outcome.INFEASIBLE:
+            feasibility = self._trials.feasibility(steps)
+            if feasibility is Feasibility.NEVER or feasibility is trial.feasibility is Feasibility.INFEASIBLE:
                 return True
-            if trial.room is not Room.SOME:
+            if trial.feasibility is not Feasibility.FEASIBLE:
                 return False
         return self._trials.run(steps).outcome is trial.outcome
 
@@ -169,7 +169,7 @@ class Search:
             other = with_amount(self._asked, step, amount)
             return tuple(other if each.series == step.series else each for each in best.steps)
 
-        amount = self._most_with_room(step.request, trial, with_it)
+        amount = self._largest_feasible(step.request, trial, with_it)
         low, high = step.request.least, amount
         while low < high and self._trials.seconds_left() > 0:
             tried = self._trials.run(with_it(amount))
@@ -180,7 +180,7 @@ class Search:
             amount = (low + high + 1) // 2
         return best
 
-    def _most_with_room(
+    def _largest_feasible(
         self, request: Request, trial: Trial, with_it: Callable[[int], tuple[Step, ...]]
     ) -> int:
         """Return the largest amount with which a place is found; the next one has none."""
@@ -188,13 +188,13 @@ class Search:
         guess = likely_most(self._asked, request, self._trials.after(trial.steps))
         for amount in (guess, guess + 1):
             if low < amount <= high:
-                if self._trials.room(with_it(amount)) is Room.SOME:
+                if self._trials.feasibility(with_it(amount)) is Feasibility.FEASIBLE:
                     low = amount
                 else:
                     high = amount - 1
         while low < high and self._trials.seconds_left() > 0:
             middle = (low + high + 1) // 2
-            if self._trials.room(with_it(middle)) is Room.SOME:
+            if self._trials.feasibility(with_it(middle)) is Feasibility.FEASIBLE:
                 low = middle
             else:
                 high = middle - 1

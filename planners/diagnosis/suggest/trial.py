@@ -47,21 +47,21 @@ class Outcome(Enum):
     """The conclusion of a trial."""
 
     HELPS = "helps"
-    NO_ROOM = "no room"
+    INFEASIBLE = "infeasible"
     NOT_BEST = "not best"
     AT_OTHERS_COST = "at others' cost"
     INVALID = "invalid"
     OPEN = "open"
 
 
-class Room(Enum):
+class Feasibility(Enum):
     """Whether any plan places the pods in question.
 
-    `NEVER` holds regardless of the other pending pods; `NONE` holds for them as they are.
+    `NEVER` holds regardless of the other pending pods; `INFEASIBLE` holds for them as they are.
     """
 
-    SOME = "some"
-    NONE = "none"
+    FEASIBLE = "feasible"
+    INFEASIBLE = "infeasible"
     NEVER = "never"
     OPEN = "open"
 
@@ -81,7 +81,7 @@ class Trial:
         A replayed plan of the changed round that shows that it helps.
     proven : bool
         Whether the plan is proven to be a best one.
-    room : Room
+    feasibility : Feasibility
         The conclusion reached without solving the whole round.
     """
 
@@ -91,7 +91,7 @@ class Trial:
     changed: ChangeSet
     plan: Plan | None = None
     proven: bool = True
-    room: Room = Room.SOME
+    feasibility: Feasibility = Feasibility.FEASIBLE
 
 
 class Trials:
@@ -145,7 +145,7 @@ class Trials:
         self._all = frozenset(step.series for step in series)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
         self._menu = frozenset(menu.steps)
-        self._roomy: list[Profile] = []
+        self._feasible: list[Profile] = []
         self._kept_running = kept & running
 
     def seconds_left(self) -> float:
@@ -156,7 +156,7 @@ class Trials:
         """Return steps as changes."""
         return change_set_of(self._snapshot, steps, name, self._node_groups)
 
-    def room(self, steps: Sequence[Step]) -> Room:
+    def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Ask whether any plan of the changed round places the subject and evicts none that may not be.
 
         This does not check whether the API server accepts the changes. Results for other sets are reused: if
@@ -165,11 +165,11 @@ class Trials:
         """
         profile = Profile.of(steps)
         listed = self._menu.issuperset(steps)
-        if listed and any(profile.goes_further(other, self._counting) for other in self._roomy):
-            return Room.SOME
-        found = self._room_in(self.after(steps))
-        if listed and found is Room.SOME:
-            self._roomy.append(profile)
+        if listed and any(profile.goes_further(other, self._counting) for other in self._feasible):
+            return Feasibility.FEASIBLE
+        found = self._feasibility_in(self.after(steps))
+        if listed and found is Feasibility.FEASIBLE:
+            self._feasible.append(profile)
         return found
 
     def after(self, steps: Sequence[Step]) -> Snapshot:
@@ -192,11 +192,11 @@ class Trials:
 
         if changed is None:
             return trial(Outcome.INVALID, self._all)
-        room = self._room_in(changed)
-        if room in (Room.NONE, Room.NEVER):
-            exact = self._counting if room is Room.NONE else self._counting_for_it
-            return replace(trial(Outcome.NO_ROOM, exact), room=room)
-        if room is Room.OPEN:
+        feasibility = self._feasibility_in(changed)
+        if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
+            exact = self._counting if feasibility is Feasibility.INFEASIBLE else self._counting_for_it
+            return replace(trial(Outcome.INFEASIBLE, exact), feasibility=feasibility)
+        if feasibility is Feasibility.OPEN:
             return trial(Outcome.OPEN, self._all)
         best = self._solve(changed)
         if self._is_good(best):
@@ -207,7 +207,9 @@ class Trials:
         lacking = next((tier for tier in wanted if tier.value < full[tier.name]), None)
         if lacking is not None:
             known = lacking.proven
-            return trial(Outcome.NO_ROOM if known else Outcome.OPEN, self._counting if known else self._all)
+            return trial(
+                Outcome.INFEASIBLE if known else Outcome.OPEN, self._counting if known else self._all
+            )
         compared = _compared(best, forced)
         if compared is None:
             return trial(Outcome.OPEN, self._all)
@@ -231,17 +233,17 @@ class Trials:
     def _limited(self) -> SolveOptions:
         return replace(self._options, time_limit=max(self.seconds_left(), _LEAST))
 
-    def _room_in(self, changed: Snapshot) -> Room:
+    def _feasibility_in(self, changed: Snapshot) -> Feasibility:
         self.rounds += 1
         asked = replace(changed, asked=self._asked, kept=tuple(sorted(self._kept_running)))
         answer = placeable(asked, self._limited(), self._cluster)
         match answer.verdict:
             case Verdict.YES:
-                return Room.SOME
+                return Feasibility.FEASIBLE
             case Verdict.NO:
-                return Room.NEVER if answer.alone else Room.NONE
+                return Feasibility.NEVER if answer.alone else Feasibility.INFEASIBLE
             case Verdict.OPEN:
-                return Room.OPEN
+                return Feasibility.OPEN
 
     def _solve(self, changed: Snapshot) -> Plan:
         self.rounds += 1

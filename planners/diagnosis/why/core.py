@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
-    from .placeable import Answer
+    from .placeable import Placeability
     from .reasons import Reason
 
 
@@ -33,7 +33,7 @@ class Witness(NamedTuple):
     Otherwise only those of the core do.
     """
 
-    answer: Answer
+    answer: Placeability
     alone: bool
 
 
@@ -101,7 +101,7 @@ class CoreSearch:
         self._snapshot = snapshot
         self.reasons = tuple(reasons)
         self._options, self._deadline = options, Deadline.after(options.time_limit)
-        self._known: dict[frozenset[int], Answer] = {}
+        self._known: dict[frozenset[int], Placeability] = {}
         # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in COUNTING_DOMAINS for reason in reasons)
 
@@ -162,7 +162,7 @@ class CoreSearch:
             size = min(size, len(active) // 2)
         return active
 
-    def ask(self, active: Collection[Reason]) -> Answer:
+    def ask(self, active: Collection[Reason]) -> Placeability:
         """Decide whether the pods can be placed while only these reasons apply."""
         kept = frozenset(map(id, active))
         if kept not in self._known:

@@ -44,14 +44,14 @@ class Staying:
     ----------
     pods : tuple of int
         Running pods that no pod of the round may evict.
-    held : int[R, N]
+    used : int[R, N]
         Their resource usage.
     count : int64[N]
         How many they are.
     """
 
     pods: tuple[int, ...]
-    held: Any
+    used: Any
     count: Ints
 
 
@@ -82,13 +82,13 @@ def staying(subject: Subject, active: Collection[Reason]) -> Staying:
             stays = guarded and any(budget.charges(cluster, v) for budget in exhausted)
         if stays:
             kept.append(v)
-    held: Any = np.zeros((len(cluster.resources), cluster.n_nodes), dtype=cluster.dtype)
+    used: Any = np.zeros((len(cluster.resources), cluster.n_nodes), dtype=cluster.dtype)
     count = np.zeros(cluster.n_nodes, dtype=np.int64)
     for v in kept:
         node = cluster.pods[v].initial_node
-        held[:, node] += cluster.usage[v]
+        used[:, node] += cluster.usage[v]
         count[node] += 1
-    return Staying(tuple(kept), held, count)
+    return Staying(tuple(kept), used, count)
 
 
 def rejected(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
@@ -161,22 +161,22 @@ def _sums(subject: Subject, reason: Reason, stays: Staying, n: int) -> dict[str,
         return {} if bounds is None else bounds.sums(n)
     cluster = subject.cluster
     if reason.kind == "slot":
-        offered, held = int(cluster.allowed_pods[n]), int(stays.count[n])
-        return {"resource": "pods", "wanted": "1", **_written("pods", offered, held)}
+        offered, used = int(cluster.allowed_pods[n]), int(stays.count[n])
+        return {"resource": "pods", "wanted": "1", **_written("pods", offered, used)}
     if reason.kind != "request":
         return {}
     resource = reason.facts["resource"]
     r = cluster.resource_index[resource]
-    offered, held = int(cluster.allocatable[r, n]), int(stays.held[r, n])
+    offered, used = int(cluster.allocatable[r, n]), int(stays.used[r, n])
     return {
         "resource": resource,
         "wanted": reason.facts["wanted"],
-        **_written(resource, offered, held),
+        **_written(resource, offered, used),
     }
 
 
-def _written(resource: str, offered: int, held: int) -> dict[str, str]:
-    numbers = {"allocatable": offered, "held": held, "free": offered - held}
+def _written(resource: str, offered: int, used: int) -> dict[str, str]:
+    numbers = {"allocatable": offered, "held": used, "free": offered - used}
     return {name: amount(resource, number) for name, number in numbers.items()}
 
 
@@ -222,7 +222,7 @@ def _request(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
     if resource in requested(cluster, i):
         return None  # devices may serve it
     r = cluster.resource_index[resource]
-    short = cluster.pods[i].request[r] > cluster.allocatable[r] - stays.held[r]
+    short = cluster.pods[i].request[r] > cluster.allocatable[r] - stays.used[r]
     return np.asarray(short, dtype=np.bool_)
 
 

@@ -87,7 +87,7 @@ def _rows(
     subject: Subject, group: Group, core: Collection[Reason], stays: Staying
 ) -> Iterator[dict[str, Any]]:
     cluster = subject.cluster
-    room, tightest = _room(subject, core, stays)
+    capacity, tightest = _member_capacity(subject, core, stays)
     running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
     most = len(group.pending)
     held = {
@@ -107,12 +107,12 @@ def _rows(
                 "domain": name,
                 "needed": group.min_count,
                 "running": int(np.count_nonzero(inside[running])) if len(running) else 0,
-                "room": 0 if elsewhere else int(min(most, room[inside].sum())),
+                "room": 0 if elsewhere else int(min(most, capacity[inside].sum())),
                 "limitedBy": _limit(cluster.resources, tightest, inside, most),
             }
 
 
-def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[Ints, list[Ints]]:
+def _member_capacity(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[Ints, list[Ints]]:
     """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
     cluster = subject.cluster
     wanted = {
@@ -120,7 +120,7 @@ def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[I
     }
     served = {name for i in subject.pods for name in requested(cluster, i)}
     most = len(subject.pods)
-    room = np.full(cluster.n_nodes, most, dtype=np.int64)
+    capacity = np.full(cluster.n_nodes, most, dtype=np.int64)
     by_resource: list[Ints] = []
     for r, name in enumerate(cluster.resources):
         # A pod whose request is not in the core requests nothing here.
@@ -128,19 +128,19 @@ def _room(subject: Subject, core: Collection[Reason], stays: Staying) -> tuple[I
         least = min(number if (name, amount(name, number)) in wanted else 0 for number in asked)
         alone = np.full(cluster.n_nodes, most, dtype=np.int64)
         if name not in served and least > 0:
-            free = np.maximum(cluster.allocatable[r] - stays.held[r], 0)
+            free = np.maximum(cluster.allocatable[r] - stays.used[r], 0)
             alone = np.minimum(free // least, most).astype(np.int64)
         by_resource.append(alone)
-        room = np.minimum(room, alone)
+        capacity = np.minimum(capacity, alone)
     if any(reason.kind == "slot" for reason in core):
-        room = np.minimum(room, np.maximum(cluster.allowed_pods - stays.count, 0))
+        capacity = np.minimum(capacity, np.maximum(cluster.allowed_pods - stays.count, 0))
     for reason in core:
         # A mark keeps all members out only where all members are of one kind.
         if reason.kind in MARKS and len(subject.kinds) == 1:
             mask = rejected(subject, reason, stays)
             if mask is not None:
-                room = np.where(mask, 0, room)
-    return room, by_resource
+                capacity = np.where(mask, 0, capacity)
+    return capacity, by_resource
 
 
 def _limit(resources: Sequence[str], by_resource: Sequence[Ints], inside: Any, most: int) -> str | None:

@@ -10,7 +10,7 @@ from ....solver.plans.document import steps_of
 if TYPE_CHECKING:
     from ....models.plan import Plan
     from .core import Witness
-    from .placeable import Answer
+    from .placeable import Placeability
 
 
 def evidence_of(plan: Plan) -> dict[str, Any]:
@@ -21,7 +21,7 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
     }
 
 
-def placement(answer: Answer) -> dict[str, Any]:
+def placement(answer: Placeability) -> dict[str, Any]:
     """Return the placements of the pods in question, the victims and the evidence of an answer's plan."""
     placed, evicted, evidence = _placement(answer)
     return {"placed": placed, "evicted": evicted, "evidence": evidence}
@@ -36,7 +36,7 @@ def without(witness: Witness) -> dict[str, Any]:
     return {"others": others, "placed": placed, "evicted": evicted, **evidence}
 
 
-def _placement(answer: Answer) -> tuple[dict[str, str], list[str], dict[str, Any]]:
+def _placement(answer: Placeability) -> tuple[dict[str, str], list[str], dict[str, Any]]:
     cluster, outcome = answer.cluster, answer.outcome
     placed = {
         cluster.pods[i].key: cluster.node_names[n]

@@ -51,7 +51,7 @@ class Verdict(Enum):
 
 
 @dataclass(frozen=True, eq=False)
-class Answer:
+class Placeability:
     """An answer and its evidence.
 
     Attributes
@@ -81,7 +81,7 @@ def within(options: SolveOptions, deadline: Deadline, share: float = 1.0) -> Sol
     return replace(options, time_limit=max(share * deadline.remaining, LEAST))
 
 
-def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = None) -> Answer:
+def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = None) -> Placeability:
     """Decide whether an admissible plan places one of the pods that `Snapshot.asked` names.
 
     Parameters
@@ -99,7 +99,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     require_supported(cluster)
     asked = cluster.asked.intersection(cluster.pending)
     if not asked:
-        return Answer(Verdict.NO, cluster, Outcome(), alone=True)
+        return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
     tiers = 2 if cluster.kept else 1
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
@@ -119,7 +119,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         return _replayed(part, search.best, alone=True)
     others = helpers(cluster, asked)
     if search.bounds[ASKED] == 0 and not others:
-        return Answer(Verdict.NO, cluster, Outcome(), alone=True)
+        return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
     wanted = frozenset(looked_at(cluster, unit, others))
     for plan in after_another(cluster, single, others, wanted) if single is not None else ():
         answer = _replayed(cluster, plan, alone=False)
@@ -130,7 +130,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
 
 def _with_others(
     cluster: Cluster, unit: Sequence[int], others: Sequence[int], options: SolveOptions, start: float
-) -> Answer:
+) -> Placeability:
     """Search the round of some pods and all that could help them; of many, a few first."""
     some = _most_likely(cluster, unit, others)
     if some:
@@ -148,7 +148,7 @@ def _with_others(
     if found.valuation.by_name()[ASKED]:
         return _replayed(part, found.best, alone=False)
     verdict = Verdict.NO if found.bounds[ASKED][0] == 0 else Verdict.OPEN
-    return Answer(verdict, cluster, Outcome(), alone=False)
+    return Placeability(verdict, cluster, Outcome(), alone=False)
 
 
 def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -> list[int]:
@@ -166,7 +166,7 @@ def _most_likely(cluster: Cluster, unit: Sequence[int], others: Sequence[int]) -
     return [*dict.fromkeys((*seen[:_FEW], *able[:_FEW]))]
 
 
-def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Answer:
+def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeability:
     """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
     run = follow(cluster, outcome.moves, outcome.allocations)
     valid = (
@@ -174,4 +174,4 @@ def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Answer:
         and not cluster.asked.isdisjoint(outcome.placed)
         and valuate(cluster, outcome, end=run.end).guarded
     )
-    return Answer(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)
+    return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.deadline import Deadline
     from ....solver.options import ProgressCallback, SolveOptions
-    from .placeable import Answer
+    from .placeable import Placeability
 
 _FIRST = 0.55
 """The best plan's share of the time; the other plan gets the rest."""
@@ -29,7 +29,7 @@ _FIRST = 0.55
 
 def price(
     snapshot: Snapshot,
-    answer: Answer,
+    answer: Placeability,
     options: SolveOptions,
     deadline: Deadline,
     progress: ProgressCallback | None,
@@ -40,7 +40,7 @@ def price(
     ----------
     snapshot : Snapshot
         The round, with the pods as `asked`.
-    answer : Answer
+    answer : Placeability
         A plan that places one of them, used as the answer if no time is left.
 
     Returns

@@ -43,7 +43,7 @@ def why(
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
-    told: Callable[[dict[str, Any]], None] | None = None,
+    on_placeable: Callable[[dict[str, Any]], None] | None = None,
     headline: bool = False,
     cores: int = 1,
 ) -> dict[str, Any]:
@@ -55,7 +55,7 @@ def why(
         `namespace/name` of a pending pod or of a pod group, or the name alone if it is unique.
     options : SolveOptions, optional
         `time_limit` is that of the whole answer.
-    told : callable, optional
+    on_placeable : callable, optional
         Called with a preliminary answer once the pod is known to be placeable, before its cost is known.
     headline : bool
         Whether that is enough.
@@ -93,8 +93,8 @@ def why(
         answer = placeable(asked, within(options, deadline), cluster)
         if answer.verdict is Verdict.YES:
             found = {"answer": "placeable", **placement(answer)}
-            if told is not None:
-                told({**document, **found})
+            if on_placeable is not None:
+                on_placeable({**document, **found})
             return {**document, **(found if headline else price(asked, answer, options, deadline, progress))}
         if answer.verdict is Verdict.OPEN:
             return {**document, **_by_itself(asked, subject, options, deadline)}

@@ -68,12 +68,12 @@ def _domains(cluster: Cluster, unit: Sequence[int], group: Group, free: Any) -> 
     ids = np.stack([cluster.domains(key).ids for key in group.topology_keys])
     free = np.maximum(free, 0)
     masks = [framework_for(cluster, i).static_mask(i) for i in unit]
-    room = np.where(np.logical_or.reduce(masks), len(unit), 0).astype(np.int64)
+    capacity = np.where(np.logical_or.reduce(masks), len(unit), 0).astype(np.int64)
     for r, wanted in enumerate(np.array([cluster.pods[i].request for i in unit]).min(axis=0)):
         if wanted > 0:
-            room = np.minimum(room, (free[r] // wanted).astype(np.int64))
+            capacity = np.minimum(capacity, (free[r] // wanted).astype(np.int64))
     places, of_node = np.unique(ids, axis=1, return_inverse=True)
-    total = np.bincount(of_node.ravel(), weights=room, minlength=places.shape[1])
+    total = np.bincount(of_node.ravel(), weights=capacity, minlength=places.shape[1])
     least = max(1, (group.min_count or 1) - len(group.running))
     for place in np.argsort(-total, kind="stable")[:_DOMAINS]:
         if (places[:, place] >= 0).all() and total[place] >= least:
@@ -104,7 +104,7 @@ def after_another(
             yield from trial.then_anywhere(other, node, pod)
     for other in sorted(tried, key=lambda j: -cluster.pods[j].priority)[:_CLASSES]:
         if cluster.pods[other].preempts:
-            for node in trial.roomy_after(other, pod)[:_NODES]:
+            for node in trial.fitting_after(other, pod)[:_NODES]:
                 yield from trial.on_one_node(other, pod, node)
 
 
@@ -144,8 +144,8 @@ class _Trial:
         bound = set[int]()
         failed = set[tuple[int, int]]()
         for i in unit:
-            alike = (cluster.pods[i].cls, state.version)
-            if alike in failed:
+            attempt = (cluster.pods[i].cls, state.version)
+            if attempt in failed:
                 continue  # one like it found no node, and nothing has changed
             framework = framework_for(cluster, i)
             nodes = framework.bindable(state, i)
@@ -163,7 +163,7 @@ class _Trial:
                 bindings.append((i, node))
                 bound.add(i)
             else:
-                failed.add(alike)
+                failed.add(attempt)
         if bindings and (plan := self.with_steps(gone, bindings)):
             yield plan
 
@@ -195,7 +195,7 @@ class _Trial:
         if len(nodes) and (plan := self.with_steps([], [(first, node), (pod, int(nodes[0]))])):
             yield plan
 
-    def roomy_after(self, first: int, pod: int) -> list[int]:
+    def fitting_after(self, first: int, pod: int) -> list[int]:
         """Return the nodes that fit both once the first pod's possible victims are gone; emptiest first."""
         cluster, pods = self._cluster, self._cluster.pods
         free = cluster.allocatable - self._initial.requested

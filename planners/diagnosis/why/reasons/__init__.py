@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
 __all__ = ["Reason", "Subject", "lifted", "reasons_of"]
 
-_ROOMS = (evictions, volumes, pods, devices, nodes, room, queue)
+_MODULES = (evictions, volumes, pods, devices, nodes, room, queue)
 
 
 def reasons_of(subject: Subject) -> list[Reason]:
     """Return all rules of the round that speak of the pods, each once."""
     found: dict[tuple[str, str, str], Reason] = {}
-    for each in _ROOMS:
+    for each in _MODULES:
         for reason in each.reasons(subject):
             own = reason.object.startswith("Pod ") and reason.field.startswith("spec.")
             where = "" if own and "pods" not in reason.facts else reason.object

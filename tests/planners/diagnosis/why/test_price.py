@@ -18,7 +18,7 @@ TAKEN = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P, P.named("q")]
 
 def test_the_verdict_is_told_before_the_price():
     heard = []
-    document = why(cluster(*TAKEN), "q", OPTIONS, told=heard.append)
+    document = why(cluster(*TAKEN), "q", OPTIONS, on_placeable=heard.append)
     [first] = heard
     assert (first["answer"], first["placed"], first["evicted"]) == (
         "placeable",

@@ -4,7 +4,7 @@ import pytest
 from support.builders import cluster, node, pod
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.models.lifecycle.recount import counted_anew
+from kubestow.models.lifecycle.recount import with_recounted_budgets
 from kubestow.planners.disruption.moves.budget_remedies import remedies
 
 WEB = pod("web").label(app="web").owned().on("a")
@@ -53,7 +53,7 @@ def test_every_remedy_opens_the_budget_and_less_does_not(spec, healthy, broken, 
         changed = {field: value} if field in ("minAvailable", "maxUnavailable") else spec
         before = cluster(node("a"), pdb(**spec))
         after = cluster(node("a"), *pods, pdb(**changed))
-        return counted_anew(before, after).pod_disruption_budgets[0].status.disruptions_allowed
+        return with_recounted_budgets(before, after).pod_disruption_budgets[0].status.disruptions_allowed
 
     for field, value in fields.items():
         assert allowed(field, value) == 1

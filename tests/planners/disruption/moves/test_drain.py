@@ -11,7 +11,7 @@ from support.storage import volume
 
 from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.models.lifecycle.recount import counted_anew
+from kubestow.models.lifecycle.recount import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import unwatched
 from kubestow.models.results.drain import Shortage
@@ -246,7 +246,7 @@ def test_a_budget_without_a_way_says_what_opens_it():
     text = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     keeper = PodDisruptionBudget.model_validate({"metadata": {"name": "web"}, "spec": text})
     before = cluster(node("a"), node("b"), V, keeper)
-    [found] = drain(counted_anew(cluster(), before), ["a"], DrainOptions(), SEARCH).obstacles
+    [found] = drain(with_recounted_budgets(cluster(), before), ["a"], DrainOptions(), SEARCH).obstacles
     assert [each.words for each in found.remedies] == ["minAvailable 0", "2 replicas"]
 
 
