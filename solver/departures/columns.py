@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -42,6 +42,18 @@ class Column(NamedTuple):
     pods: tuple[int, ...]
 
 
+@dataclass
+class _Ascent:
+    """The column generation of one tier: its best bound, the box around the dual values, and rounds left."""
+
+    master: Master
+    bound: int
+    best: tuple[DualValues, Best] | None
+    middle: Floats
+    radius: Floats
+    rounds: int
+
+
 class Departures:
     """Column generation for one demand; `known` has all columns found, in the master's order."""
 
@@ -60,43 +72,51 @@ class Departures:
         self._groups = Groups(choices, len(kinds.kinds), params.most_groups)
         self._of_groups: list[GroupColumn] = []
         self._best: tuple[DualValues, Best] | None = None
+        self._ascents: dict[tuple[object, ...], _Ascent] = {}
 
     def bound(self, name: str, held: Mapping[str, int], until: Deadline, attained: int) -> int | None:
         """Return a tier's lower bound given the fixed tiers, or None without dual values.
 
-        The search ends once the bound reaches `attained`, the incumbent's value.
+        The search ends once the bound reaches `attained`, the incumbent's value. A later call resumes it.
         """
-        params, center = self.params, self._initial_duals(name, held, until)
-        if center is None:
-            return None
+        if (key := (name, *held.items())) not in self._ascents:
+            if (center := self._initial_duals(name, held, until)) is None:
+                return None
+            self._ascents[key] = self._ascend(center, name, held)
+        params, run = self.params, self._ascents[key]
+        master, least = run.master, params.least_box * self.weight
+        self._best = run.best
+
+        def price(solution: MasterSolution) -> bool:
+            value = self._add_groups(solution, name, held, master)
+            boxed, run.rounds = solution.box_slack > params.settled, run.rounds - 1
+            if value > run.bound:
+                run.bound, run.middle = value, master.pod_duals(solution)
+                if boxed:
+                    run.radius = np.maximum.reduce((run.radius, params.box * run.middle, least))
+            else:
+                run.radius = run.radius * params.shrinkage
+            if solution.objective - run.bound / SCALE <= params.settled:
+                run.rounds *= boxed
+                run.radius = run.radius * params.growth
+            master.box(run.middle, run.radius)
+            return run.rounds > 0 and -(-run.bound // SCALE) < attained
+
+        if -(-run.bound // SCALE) < attained:
+            generate_columns(master, price, until, run.rounds)
+        run.best = self._best
+        return -(-run.bound // SCALE)
+
+    def _ascend(self, center: MasterSolution, name: str, held: Mapping[str, int]) -> _Ascent:
+        """Start column generation in a box around some dual values."""
         master = Master(self.kinds, self.demand, np.ones(self._groups.number, dtype=np.int64), name, held)
         for column in self._of_groups:
             master.add(*column)
-        self._best, bound = None, self._add_groups(center, name, held, master)
-        least = params.least_box * self.weight
-        middle, radius = master.pod_duals(center), np.maximum(params.box * master.pod_duals(center), least)
-
-        def price(solution: MasterSolution) -> bool:
-            nonlocal bound, middle, radius
-            value = self._add_groups(solution, name, held, master)
-            boxed = solution.box_slack > params.settled
-            if value > bound:
-                bound, middle = value, master.pod_duals(solution)
-                if boxed:
-                    radius = np.maximum.reduce((radius, params.box * middle, least))
-            else:
-                radius = radius * params.shrinkage
-            if solution.objective - bound / SCALE <= params.settled:
-                if not boxed:
-                    return False
-                radius = radius * params.growth
-            master.box(middle, radius)
-            return -(-bound // SCALE) < attained
-
-        if -(-bound // SCALE) < attained:
-            master.box(middle, radius)
-            generate_columns(master, price, until, params.rounds)
-        return -(-bound // SCALE)
+        self._best = None
+        bound, middle = self._add_groups(center, name, held, master), master.pod_duals(center)
+        radius = np.maximum(self.params.box * middle, self.params.least_box * self.weight)
+        master.box(middle, radius)
+        return _Ascent(master, bound, self._best, middle, radius, self.params.rounds)
 
     def by_ladder(self, kind: int, node: int) -> list[list[VictimClass]]:
         """Return a node's victims for each ladder of its type, in eviction order."""

@@ -25,21 +25,16 @@ class Departing:
 
     problem: Problem
     params: DepartureParams = DEFAULT
-    _bounds: dict[tuple[object, ...], int | None] = field(default_factory=dict, init=False)
     _known: tuple[tuple[tuple[str, int], ...], Departures | None] | None = field(default=None, init=False)
 
     def bound(self, name: str, held: Sequence[tuple[str, int]], attained: int, until: Deadline) -> int | None:
         """Bound a tier given the fixed ones, up to the value attained; None if no bound is available."""
-        key = (name, *held)
-        if key in self._bounds or until.expired or not name.startswith(("evicted", "violations")):
-            return self._bounds.get(key)
+        if until.expired or not name.startswith(("evicted", "violations")):
+            return None
         departures = self._departures(held)
         if departures is None or name not in departures.kinds.tiers:
             return None
-        bound = departures.bound(name, dict(held), until, attained)
-        if not until.expired:
-            self._bounds[key] = bound
-        return bound
+        return departures.bound(name, dict(held), until, attained)
 
     def plan(
         self, name: str, held: Sequence[tuple[str, int]], until: Deadline

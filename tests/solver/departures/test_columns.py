@@ -189,3 +189,12 @@ def test_a_column_that_is_dearer_than_the_best_one_is_forgotten():
     departures.forget(0.25)
     assert wasteful not in departures.known
     assert departures.known
+
+
+def test_a_bound_that_ran_out_of_time_is_resumed(monkeypatch):
+    snapshot, wanted = ROWS[0].values
+    held = {scheduled(100): 2}
+    departures = departures_of(build_problem(build_cluster(snapshot)), held, EAGER["one resource"])
+    assert departures.bound(evicted(100, 0), held, Deadline.after(600), 0) == 3
+    monkeypatch.delattr(type(departures), "_initial_duals")
+    assert departures.bound(evicted(100, 0), held, Deadline.after(600), 1000) == wanted[evicted(100, 0)]
