@@ -1,6 +1,6 @@
 """Sum the parts' search histories into the round's.
 
-As in `search`, a tier's bounds add up only while every part has proven the higher tiers. Otherwise the
+A tier's bounds add up only while every part has proven the higher tiers. Otherwise the
 unconditional bounds are used.
 """
 

@@ -14,11 +14,9 @@ once and not only in the first; and the union of plans no worse than greedy's pa
 **Violating victims.** The set that makes the vector best is chosen for the whole round; a budget that could
 be exceeded lies in one part, the others allow everything, so the best set is the union of the parts' best.
 
-**Bounds.** A tier's bound is conditional on the values of the higher tiers. If every part has proven those, a
-plan of the round with these values has the proven value in each part (none can be better, so none may be
-worse). The parts' bounds then apply, and their sum is a bound. This fails after the first tier that some part
-has not proven, since one part could trade value with another. From there on only unconditional bounds are
-added: the tier's trivial bound in each part's model.
+**Bounds.** A tier's bound holds for the plans that are no worse in the higher tiers. Such a plan can be worse
+in one part only if it is better in another. So a part's bound applies for as long as all other parts are at
+their bounds in the higher tiers; after that, its unconditional bound does. The sum of these is a bound.
 """
 
 from __future__ import annotations
@@ -48,7 +46,7 @@ from .records import PartRecord, added_up
 from .unsearched import classes, unsearched
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
@@ -122,6 +120,17 @@ def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrup
     """Return the result of a round that there was no time to search."""
     known = unsearched(cluster, greedy, prefer)
     return RoundResult(known.best, known.valuation, known.proven(), 0, 0, interrupted)
+
+
+def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iterator[list[int]]:
+    """Yield, for each tier, the bounds of the parts that hold in the whole round."""
+    applies = [True] * len(results)
+    for name in names:
+        pairs = zip(results, applies, strict=True)
+        bounds = [(result.bounds if own else result.trivial_bounds)[name] for result, own in pairs]
+        yield bounds
+        gaps = [bound != result.values[name] for bound, result in zip(bounds, results, strict=True)]
+        applies = [own and sum(gaps) == gap for own, gap in zip(applies, gaps, strict=True)]
 
 
 def _contain(lost: Lost) -> None:
@@ -221,21 +230,16 @@ class _Parts:
         best = unite([result.best for result in results])
         valuation = valuate(self._cluster, best, self._options.prefer)
         known = Incumbent(self._cluster, best, valuation)
-        above = True
-        for k, tier in enumerate(valuation.tiers):
-            base = self._base.by_name()[tier.name]
-            total = base + sum(result.values[tier.name] - base for result in results)
-            if total != tier.value:
+        base = self._base.by_name()
+        for k, (tier, bounds) in enumerate(zip(valuation.tiers, bounds_of_parts(base, results), strict=True)):
+            constant = base[tier.name] * (len(results) - 1)
+            if (total := sum(result.values[tier.name] for result in results) - constant) != tier.value:
                 message = f"{tier.name}: the components add up to {total}, the round has {tier.value}"
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
-            bounds = [
-                result.bounds[tier.name] if above else result.trivial_bounds[tier.name] for result in results
-            ]
-            bound = base + sum(b - base for b in bounds)
+            bound = sum(bounds) - constant
             # a cost is never negative
             known.tell(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
-            above &= all(result.bounds[tier.name] == result.values[tier.name] for result in results)
-        if not above and not interrupted and self._problem.fits_in_64_bits:
+        if known.bounds() != valuation.by_name() and not interrupted and self._problem.fits_in_64_bits:
             with contained():
                 until = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
                 bound_open_tiers(PoolRelaxation(self._problem), known, until)

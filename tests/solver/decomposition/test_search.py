@@ -1,6 +1,7 @@
 """Parts solved on their own add up to the round solved as a whole, in every tier and on every engine."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from support.apart import APART, WHOLE, parts_of, plan_of, solved
@@ -14,7 +15,7 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import monotonic
-from kubestow.solver.decomposition.search import LEAST, search_round
+from kubestow.solver.decomposition.search import LEAST, bounds_of_parts, search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.replay import replay
 
@@ -195,3 +196,18 @@ def test_soft_criteria_tie_where_they_are_preferred():
 def test_small_rounds_are_searched_as_a_whole():
     """Every part of a test's size is below what a search of its own is worth."""
     assert sum(part.weight for part in parts_of(cluster(*POOLS, A, B))) < LEAST
+
+
+@pytest.mark.parametrize(
+    "second, expected",
+    [
+        pytest.param((1, 1, 1), [[1, 1], [5, 0], [0, 0]], id="the open part keeps its bound"),
+        pytest.param((0, 0, 0), [[1, 0], [5, 0], [7, 0]], id="for as long as the other has no cost"),
+    ],
+)
+def test_a_part_may_be_worse_where_another_may_be_better(second, expected):
+    def part(values, bounds):
+        values, bounds, zeros = (dict(zip("abc", each, strict=True)) for each in (values, bounds, (0, 0, 0)))
+        return SimpleNamespace(values=values, bounds=bounds, trivial_bounds=zeros)
+
+    assert list(bounds_of_parts("abc", [part((2, 6, 8), (1, 5, 7)), part(second, second)])) == expected
