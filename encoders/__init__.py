@@ -55,12 +55,17 @@ ENCODERS: list[Family] = [
 __all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
 
 
-def encode(problem: Problem, prefer: str = "none", watch: ProgressListener = unwatched) -> Context:
+def encode(
+    problem: Problem,
+    prefer: str = "none",
+    watch: ProgressListener = unwatched,
+    families: list[Family] = ENCODERS,
+) -> Context:
     """Build the model of a round with every family that it uses; `watch` receives progress in families."""
     with no_collection():
         ctx = Context(problem)
-        for number, encoder in enumerate(ENCODERS):
-            watch("building the model: families", number, len(ENCODERS))
+        for number, encoder in enumerate(families):
+            watch("building the model: families", number, len(families))
             if encoder.applies(problem):
                 encoder.encode(ctx)
         if prefer in PREFERENCES:

@@ -48,7 +48,7 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows for preemptors and budgets and register the tiers."""
     preemptors = _Preemptors(ctx)
-    for v in ctx.problem.victims:
+    for v in () if ctx.problem.partial else ctx.problem.victims:
         variable = ctx.evictions[v.index]
         ctx.model.add(variable <= v.size * preemptors.above(v, v.priority + 1))
     violating = _budget_rows(ctx, preemptors)
@@ -120,7 +120,7 @@ def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_mode
     key = ctx.problem.cluster.pods[v.pod].key
     variable = ctx.model.new_int_var(0, v.size, f"violating[{key}]")
     ctx.model.add(variable <= ctx.evictions[v.index])
-    if v.guard is not None:
+    if v.guard is not None and not ctx.problem.partial:
         ctx.model.add(variable <= v.size * preemptors.above(v, max(v.guard, v.priority + 1)))
     return variable
 

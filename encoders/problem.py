@@ -7,7 +7,7 @@ computed once from the framework's index and is constant during the search.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -120,6 +120,8 @@ class Problem:
     optional : frozenset of int
         Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
         DaemonSet pods.
+    partial : bool
+        Whether some pending pods are left out. They may be the preemptors of any victim.
     """
 
     cluster: Cluster
@@ -132,6 +134,7 @@ class Problem:
     mobility: Mobility | None = None
     victims_on: dict[int, tuple[VictimClass, ...]] = field(default_factory=dict)
     optional: frozenset[int] = frozenset()
+    partial: bool = False
     _memo: dict[Hashable, Any] = field(default_factory=dict, init=False, repr=False)
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
@@ -139,6 +142,17 @@ class Problem:
         if key not in self._memo:
             self._memo[key] = make()
         return cast("T", self._memo[key])
+
+    def restricted(self, classes: Iterable[PodClass], victims: Iterable[VictimClass]) -> Problem:
+        """Return the problem of some classes, in which only some victims may leave."""
+        kept = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
+        leaving = tuple(replace(v, index=k) for k, v in enumerate(victims))
+        on: dict[int, tuple[VictimClass, ...]] = {}
+        for v in leaving:
+            on[v.node] = (*on.get(v.node, ()), v)
+        needed = self.devices is not None and any(self.devices.index.needs_devices(c.pod) for c in kept)
+        devices = self.devices if needed else None
+        return replace(self, classes=kept, victims=leaving, victims_on=on, devices=devices, partial=True)
 
     def belongs_to(self, priority: int, guard: int | None = None) -> int | None:
         """Return the level at which a victim counts, given its guard if it violates; or None."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -13,6 +15,8 @@ from .arrays import FREE, STEPS, build_arrays, freedom_of, with_regions
 from .loops import ASSIGN, INSERT, REMOVE
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ...framework.vocabulary.arrays import Ints
     from ..deadline import Deadline
     from ..local.layout import Layout
@@ -38,18 +42,35 @@ class Refilling:
         self._costs = s.weight > 0  # whether a group can cost in a tier
         owners = np.repeat(np.arange(len(s.weight)), np.diff(s.budget_start))
         self._costs[owners, s.budget_tier[s.budgets]] = True
-        self._patience = _PATIENCE
+        self._patience, self._halted = _PATIENCE, False
 
     def improve(self, run: Loops, until: Deadline) -> bool:
         """Search each open tier until it stalls, more patiently at each call; return whether it gained."""
-        layout = self._descent.layout
-        saved, cost = layout.save(), layout.cost
         self._follow(run)
+        gained = self._search(run, until)
+        self._patience = min(4 * self._patience, _MOST_PATIENCE)
+        return gained and self._adopt(until)
+
+    @contextmanager
+    def meanwhile(self, run: Loops, until: Deadline) -> Iterator[None]:
+        """Search in another thread during the block, and change the layout afterwards if that gains."""
+        self._follow(run)
+        with ThreadPoolExecutor(1) as pool:
+            gained = pool.submit(self._search, run, until)
+            try:
+                yield
+            finally:
+                self._halted = True
+        if gained.result():
+            self._adopt(until)
+
+    def _search(self, run: Loops, until: Deadline) -> bool:
+        """Improve the arrays, without reading the layout; return whether a tier gained."""
         s, free = self.arrays, np.flatnonzero(self.arrays.freedom == FREE)
         items = {k: found for k in range(len(s.cost)) if len(found := free[self._costs[s.group[free], k]])}
         gained, hard = False, sum(s.cost[k] > s.floor[k] for k in items)
         for tier, candidates in items.items():
-            if s.cost[tier] <= s.floor[tier] or (until.expired and not gained):
+            if s.cost[tier] <= s.floor[tier] or (self._over(until) and not gained):
                 continue
             nodes, before = s.node.copy(), s.cost[tier]
             for _ in range(0 if gained else 3):  # topology spread may let a pod go only after others
@@ -58,13 +79,20 @@ class Refilling:
             hard -= bool(s.cost[tier] > s.floor[tier])
             if not (gained := gained or s.cost[tier] < before):
                 run(s, ASSIGN, nodes, 0, 0, 0)
-        self._patience = min(4 * self._patience, _MOST_PATIENCE)
-        if gained:
-            layout.restore(s.node.tolist())
-            repair(layout)
-            fill(layout, until)
-            if layout.cost > cost:
-                layout.restore(saved)
+        return bool(gained)
+
+    def _over(self, until: Deadline) -> bool:
+        return self._halted or until.expired
+
+    def _adopt(self, until: Deadline) -> bool:
+        """Copy the arrays to the layout unless that is worse; return whether it is better."""
+        layout = self._descent.layout
+        saved, cost = layout.save(), layout.cost
+        layout.restore(self.arrays.node.tolist())
+        repair(layout)
+        fill(layout, until)
+        if layout.cost > cost:
+            layout.restore(saved)
         return layout.cost < cost
 
     def _follow(self, run: Loops) -> None:
@@ -79,7 +107,7 @@ class Refilling:
         masks = np.logical_and.reduce(np.frombuffer(flags, dtype=np.bool_).reshape(-1, 2, nodes), axis=1)
         self.arrays = s = with_regions(self.arrays, masks, region, int(self._random.integers(2**31)))
         s.freedom[:] = list(map(freedom_of, items))
-        s.floor[1:] = self._descent.floors
+        s.floor[1:], self._halted = self._descent.floors, False
         run(s, ASSIGN, np.array(self._descent.layout.save(), dtype=np.int64), 0, 0, 0)
 
     def _insert(self, run: Loops, items: Ints, tier: int, until: Deadline) -> None:
@@ -93,8 +121,8 @@ class Refilling:
             while len(absent) and s.cost[tier] > s.floor[tier] and (start := int(s.tally[STEPS])) < end:
                 absent = absent[run(s, INSERT, absent, tier, patience, min(_BATCH, int(end - start))) :]
                 charge(STEP * int(s.tally[STEPS] - start))
-                if self._descent.stopped or (until.expired and patience > _FIRST_PATIENCE):
+                if self._descent.stopped or (self._over(until) and patience > _FIRST_PATIENCE):
                     return
-            if until.expired:
+            if self._over(until):
                 return
             patience *= 1 if s.cost[tier] < before else 2

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from random import Random
 from typing import TYPE_CHECKING, Final
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ..bounds.pool_relaxation import Selection
+    from ..kernel.compiler import Loops
     from ..local.items import Item
     from ..local.layout import Layout
     from ..plans.outcome import Outcome
@@ -56,7 +58,8 @@ class LocalSearch:
         self._exhausted: Outcome | None = None
         self._packing: tuple[list[int], list[Item], int] | None = None
         self._offered = 0
-        self.started = self._refilled = False
+        self.started = False
+        self._loops: Loops | None = None
         self._filtered: set[int] = set()
         self._decoding_seconds = 0.0
 
@@ -138,7 +141,7 @@ class LocalSearch:
             return False
         self.started = True
         self._follow_incumbent()
-        with on_interrupt(descent.stop):
+        with on_interrupt(self._stop):
             self._search(until, fresh=fresh)
         self._state.interrupted |= descent.stopped
         self._patience *= 2
@@ -160,7 +163,7 @@ class LocalSearch:
         descent, layout = self._descent, self._descent.layout
         self._follow_incumbent()
         saved, cost = layout.save(), layout.cost
-        with on_interrupt(descent.stop):
+        with on_interrupt(self._stop):
             left = start() or []
             descent.place_all(left, self._patience // 2, until.fraction(0.5))
             fill(layout, until)
@@ -171,6 +174,10 @@ class LocalSearch:
         if layout.cost > cost:
             layout.restore(saved)
         self._offer()
+
+    def _stop(self) -> None:
+        self._descent.stop()
+        self._state.subsets.stop()
 
     def _follow_incumbent(self) -> None:
         layout, best = self._descent.layout, self._state.incumbent.best
@@ -188,14 +195,18 @@ class LocalSearch:
         if self._packing is not None:
             self._finish_packing(until)
         # The first call leaves the time to the exact methods, which may close the gap at once.
-        while not fresh and self._refill(until.fraction(0.6)):
+        while not fresh and self._refill(until, 0.6):
             descent.run(self._patience, until.fraction(0.1))
-            self._set_floors(until.fraction(0.1), len(self._names))
+            with self._refilling_meanwhile(until):
+                self._set_floors(until.fraction(0.1), len(self._names))
         descent.run(self._patience, until.fraction(0.6))
+        with self._refilling_meanwhile(until):
+            self._close_tiers(until)
+            if fresh and self._loops:
+                self._set_floors(until.fraction(0.5), len(self._names))
+                return
         for tier in range(len(self._names)):
             self._set_floors(until.fraction(0.3), tier + 1)
-            if fresh and self._refilled:
-                continue
             if tier in descent.open_tiers() and not (until.expired or descent.stopped):
                 descent.focus(tier, self._patience, until.fraction(0.4))
                 descent.run(self._patience, until.fraction(0.6))
@@ -205,25 +216,35 @@ class LocalSearch:
         descent, layout = self._descent, self._descent.layout
         self._set_floors(Deadline.after(0), len(self._names))
         descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
-        self._refill(until.fraction(0.3))
-        if not descent.open_tiers():
-            return
-        selection = self._ideal(until.fraction(0.5))
-        self._refill(until.fraction(0.1))  # now with floors at which to stop
+        self._refill(until, 0.12 if self._parallel else 0.3)
+        with self._refilling_meanwhile(until):
+            self._close_tiers(until)
+            selection = self._ideal(until.fraction(0.5)) if descent.open_tiers() else None
+        self._refill(until, 0.1)  # now with floors at which to stop
         if selection is None or descent.stopped or not descent.open_tiers():
             return
-        saved = layout.save()
-        left = pack(layout, descent.chains, capacities_of(self._problem), selection, self._random, until)
-        self._packing = layout.save(), left, sum([item.units for item in left])
-        layout.restore(saved)
+        with self._refilling_meanwhile(until):
+            saved = layout.save()
+            left = pack(layout, descent.chains, capacities_of(self._problem), selection, self._random, until)
+            self._packing = layout.save(), left, sum([item.units for item in left])
+            layout.restore(saved)
 
-    def _refill(self, until: Deadline) -> bool:
-        """Run the compiled search, if it is ready in time; return whether it gained."""
+    @property
+    def _parallel(self) -> bool:
+        return self._state.options.workers > 1
+
+    def _refilling_meanwhile(self, until: Deadline) -> AbstractContextManager[None]:
+        """Run the compiled search on a second core during a block that needs only one."""
+        if self._loops and self._parallel and self._descent.open_tiers() and not until.expired:
+            return self._refilling.meanwhile(self._loops, until)
+        return nullcontext()
+
+    def _refill(self, until: Deadline, share: float) -> bool:
+        """Run the compiled search for a share of the time, if it is ready; return whether it gained."""
         if not self._descent.open_tiers() or self._descent.stopped:
             return False
-        loops = load_loops(until)
-        self._refilled |= loops is not None
-        return loops is not None and self._refilling.improve(loops, until)
+        self._loops = self._loops or load_loops(until.fraction(0.3))
+        return self._loops is not None and self._refilling.improve(self._loops, until.fraction(share))
 
     @cached_property
     def _refilling(self) -> Refilling:
@@ -266,6 +287,17 @@ class LocalSearch:
         """Return the layout's value of each tier."""
         each = zip(self._names, self._offsets, self._descent.costs(), strict=True)
         return [(name, self._state.incumbent.cost(name, cost - offset)) for name, offset, cost in each]
+
+    def _close_tiers(self, until: Deadline) -> None:
+        """Try to prove the layout's values by the pool and subset relaxations, down to the first failure."""
+        until = until.fraction(self._state.params.subset_share)
+        values = self._values()
+        for k, (name, value) in enumerate(values):
+            if self._bound(name, values[:k], until, value) != value and not until.expired:
+                plan = {i.pod: i.node for i in self._descent.layout.items if i.node != i.home}
+                self._state.bound_by_subsets(name, values[:k], value, plan, until)
+            if self._bound(name, values[:k], until, value) != value:
+                return
 
     def _set_floors(self, until: Deadline, count: int) -> None:
         """Bound the first tiers, each given the layout's values of the tiers above."""

@@ -45,6 +45,7 @@ class SearchParams:
     max_order_reserve: float = 5.0
     quick_share: float = 0.1  # for one worker on a small model
     relaxation_share: float = 0.2
+    subset_share: float = 0.3  # for the exact model of a few classes
     relaxation_reserve: float = 2.0  # overrun of the LP solver, as a multiple of the time to read the model
     sums_limit: float = 5.0  # for the aggregate relaxation
     last_sums_limit: float = 1.0  # for bounding the tiers that are open at the end

@@ -14,6 +14,7 @@ from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import relaxed
 from ..deadline import Deadline
 from ..failures import contained
+from ..local.items import OUT
 from .columns import fill_types
 from .departing import choose_departures, count_departures
 from .gangs import decompose_by_domain
@@ -45,6 +46,14 @@ def add_up(run: TierRun) -> None:
     state.interrupted |= state.sum_bounds.interrupted
     if bound is not None:
         state.tell(run.name, bound)
+
+
+def solve_subsets(run: TierRun) -> None:
+    """Bound the tier by the exact model of the classes that seem to decide it."""
+    state, until = run.state, run.until.fraction(run.params.subset_share)
+    plan = {**state.incumbent.best.placed, **dict.fromkeys(state.incumbent.best.victims, OUT)}
+    if run.open():
+        state.bound_by_subsets(run.name, state.held, state.value(run.name), plan, until)
 
 
 def relax(run: TierRun) -> None:
@@ -106,6 +115,7 @@ SMALL_MODEL: Final[tuple[Phase, ...]] = (
     pack_once,
     count_nodes,
     search_quickly,
+    solve_subsets,
     decompose_by_domain,
     relax,
     pack,
@@ -119,6 +129,7 @@ SMALL_MODEL: Final[tuple[Phase, ...]] = (
 BEFORE_LARGE: Final[tuple[Phase, ...]] = (
     add_up,
     pack_once,
+    solve_subsets,
     decompose_by_domain,
     count_departures,
     count_nodes,

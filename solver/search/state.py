@@ -16,6 +16,7 @@ from ...models.tiers import PREFERENCES
 from ..backends.cpsat import new_solver
 from ..bounds.gang_relaxation import GangRelaxation, gang_relaxation
 from ..bounds.pool_relaxation import PoolRelaxation
+from ..bounds.subset_relaxation import SubsetRelaxation
 from ..bounds.trivial import trivial_bound
 from ..deadline import Deadline, monotonic, peek
 from ..departures.search import Departing
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.state.state import State
+    from ..bounds.subset_relaxation import Placements
     from ..model.solution import Solution
     from ..options import ProgressCallback, SolveOptions
     from ..ordering.assignment import Assignment
@@ -126,6 +128,11 @@ class SearchState:
     def pools(self) -> PoolRelaxation:
         """The relaxation over node pools."""
         return PoolRelaxation(self.problem)
+
+    @cached_property
+    def subsets(self) -> SubsetRelaxation:
+        """The relaxation to a few pod classes."""
+        return SubsetRelaxation(self.problem, partial(new_solver, self.options))
 
     @property
     def model(self) -> RoundModel:
@@ -308,6 +315,13 @@ class SearchState:
         """Bound a tier of evictions or violations, given the `held` values; stop if that reaches `value`."""
         until = min(until, Deadline.after(self.params.departures_limit))
         if (bound := self.departing.bound(name, held, value, until)) is not None:
+            self.tell(name, bound, held)
+
+    def bound_by_subsets(
+        self, name: str, held: Sequence[tuple[str, int]], value: int, plan: Placements, until: Deadline
+    ) -> None:
+        """Bound a tier by the classes that seem to decide it in a plan; stop if that reaches `value`."""
+        if (bound := self.subsets.bound(name, held, value, plan, until)) is not None:
             self.tell(name, bound, held)
 
     def held_costs(self) -> tuple[int, ...]:

@@ -26,6 +26,7 @@ from kubestow.framework.rules.supported import unsupported
 from kubestow.framework.state.moves import Deallocate
 from kubestow.solver.api import solve_round
 from kubestow.solver.backends.cpsat import new_solver
+from kubestow.solver.bounds import subset_relaxation
 from kubestow.solver.bounds.gang_relaxation import gang_relaxation
 from kubestow.solver.bounds.pool_relaxation import PoolRelaxation
 from kubestow.solver.deadline import NEVER, use_clock
@@ -74,6 +75,23 @@ def test_the_exhaustive_optimum_never_beats_a_pool_bound(make, seed, monkeypatch
             bound = relaxation.bound(tier.name, held, NEVER)
             assert bound is None or (value <= bound if tier.sense == "max" else value >= bound), tier.name
         held.append((tier.name, value))
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", range(70000, 70000 + few_or_all(4, 200)))
+def test_the_exhaustive_optimum_never_beats_a_subset_bound(make, seed, monkeypatch):
+    """A random plan selects the subsets, and none of them ends the search."""
+    monkeypatch.setattr(subset_relaxation, "_FIRST", 1)
+    monkeypatch.setattr(subset_relaxation, "_GROWTH", 1)
+    cluster, random, fixed = build_cluster(make(seed)), Random(seed), []
+    best = best_plan(cluster, "none").tiers
+    relaxation = subset_relaxation.SubsetRelaxation(build_problem(cluster), partial(new_solver, OPTIONS))
+    for tier in valuate(cluster, Outcome()).tiers:
+        value = best.get(tier.name, (None, 0))[1]
+        plan = {pod: 0 for pod in cluster.pending if random.random() < 0.5}
+        bound = relaxation.bound(tier.name, fixed, -1, plan, NEVER)
+        assert bound is None or (value <= bound if tier.sense == "max" else value >= bound), tier.name
+        fixed.append((tier.name, value))
 
 
 @pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])

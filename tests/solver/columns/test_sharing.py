@@ -158,7 +158,7 @@ def test_a_model_beside_filled_nodes(most, models):
         for pods, wants in (sharing(f"p{k}", "300", cpu="100m") for k in range(3))
     ]
     snapshot = round_of(shelf("x", "1000"), shelf("y", "1000"), *apart)
-    params = replace(default_params(), most_modelled=most, small_model=0, local_share=0)
+    params = replace(default_params(), most_modelled=most, small_model=0, local_share=0, subset_share=0)
     search = Search(build_problem(build_cluster(snapshot)), OPTIONS, params=params)
     search.run([])
     assert placed(search.state) == [(2, 3 - models)]

@@ -2,6 +2,7 @@
 
 from functools import cache
 from random import Random
+from time import sleep
 from types import SimpleNamespace
 
 import numpy as np
@@ -34,7 +35,7 @@ from kubestow.solver.search.local_search import LocalSearch
 from kubestow.solver.search.tier_search import Search
 
 
-def refilled(snapshot, run=None):
+def refilled(snapshot, run=None, meanwhile=False):
     """Run the compiled search alone, from the empty plan."""
     problem = build_problem(build_cluster(snapshot))
     names = list(valuate(problem.cluster, Outcome()).by_name())
@@ -43,7 +44,13 @@ def refilled(snapshot, run=None):
     layout.restore([item.home for item in layout.items])
     descent = Descent(layout, len(names), [0] * len(layout.free), Random(0))
     search = Refilling(descent, build_layout(problem, names), 0)
-    search.improve(run or load_loops(NEVER), NEVER)
+    if meanwhile:
+        with search.meanwhile(load_loops(NEVER), NEVER):
+            assert layout.save() == [item.home for item in layout.items]
+            while search.arrays.cost.any():
+                sleep(0.001)
+    else:
+        search.improve(run or load_loops(NEVER), NEVER)
     return SimpleNamespace(problem=problem, layout=layout, arrays=search.arrays, names=names)
 
 
@@ -135,3 +142,10 @@ def test_a_round_is_solved_while_the_loops_are_not_ready(monkeypatch):
     search = Search(build_problem(build_cluster(cluster(*(node(f"n{k}") for k in range(4)), *pods))), OPTIONS)
     LocalSearch(search.state).improve(NEVER)
     assert search.valuation.by_name()["scheduled[priority=0]"] == 8
+
+
+def test_a_search_in_the_background_changes_the_layout_after_the_block():
+    assert (
+        refilled(cluster(node("a"), node("b"), pod("p").req(cpu="1").times(6)), meanwhile=True).layout.cost
+        == 0
+    )

@@ -151,7 +151,7 @@ def wrong_sums(monkeypatch):
 
 def without_sums(monkeypatch, quick_share=0.0):
     """Sums say nothing, nodes are not counted, and by default no whole model comes first."""
-    search_with(monkeypatch, quick_share=quick_share, node_count_share=0.0)
+    search_with(monkeypatch, quick_share=quick_share, node_count_share=0.0, subset_share=0.0)
     monkeypatch.setattr(SumBounds, "of", lambda self, *given: None)
 
 
