@@ -48,7 +48,11 @@ def decode(problem: Problem, layout: Layout, filters: Filters, base: Outcome) ->
 
 
 def _bindings(problem: Problem, layout: Layout, filters: Filters) -> Iterator[Bind]:
-    """Yield the remaining bindings. Pods that spread take turns over their domains."""
+    """Yield the remaining bindings. Pods that spread take turns over their domains.
+
+    Pods with device alternatives come last: they are counted by the smallest, but take the first that fits.
+    """
+    last = {cls.index for cls in problem.classes if _has_alternatives(problem, cls.pod)}
     seen: Counter[Hashable] = Counter()
     ranked = []
     for item in layout.items:
@@ -62,7 +66,14 @@ def _bindings(problem: Problem, layout: Layout, filters: Filters) -> Iterator[Bi
                 if carries and (d := spread.domain[item.node]) >= 0:
                     seen[spread, d] += 1
                     turn += spread.counts[d] - spread.carriers[d] + seen[spread, d]
-            ranked.append((-item.weight, turn, item.kind, item.node))
+            ranked.append((item.kind in last, -item.weight, turn, item.kind, item.node))
     queues = [iter(cls.pods) for cls in problem.classes]
-    for _, _, kind, node in sorted(ranked):
+    for *_, kind, node in sorted(ranked):
         yield Bind(next(queues[kind]), node)
+
+
+def _has_alternatives(problem: Problem, pod: int) -> bool:
+    if (devices := problem.devices) is None:
+        return False
+    specs = map(devices.spec, devices.private.get(pod, ()))
+    return any(len(request.wants) > 1 for spec in specs for request in spec.requests)

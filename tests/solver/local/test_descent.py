@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from support.builders import cluster, group, key, node, pod
+from support.devices import alternative, claim, device_class, first_of, gpu, slice_on, user
 from support.proof import OPTIONS
 
 from kubestow.encoders.build import build_problem
@@ -155,3 +156,20 @@ def test_refining_domains_sees_that_a_zonal_gang_takes_the_only_large_node():
     assert bound() == 3
     master.refine()
     assert bound() == 2
+
+
+def test_a_pod_with_device_alternatives_leaves_devices_for_the_others():
+    objects = (
+        node("n"),
+        device_class(),
+        slice_on("n", gpu("a"), gpu("b")),
+        claim("either", first_of("r", alternative("two", count=2), alternative("one"))),
+        claim("single", first_of("r", alternative("one"))),
+        user("first", "either").priority(10),
+        user("second", "single"),
+    )
+    state = state_of(*objects)
+    search = LocalSearch(state)
+    search.improve(NEVER)
+    assert len(state.incumbent.best.placed) == 2
+    assert search.complete
