@@ -120,6 +120,8 @@ class _Search:
             if not is_interrupt(error):
                 raise
             found.interrupted = True
+        if NODES in found.bounds and (dearest := max(offer.price for offer in market.catalogue.offers)):
+            found.bounds[NODES] = max(found.bounds[NODES], -(-found.bounds[PRICE] // dearest))
         return found
 
     def _order(self, samples: Sample, expander: Expander) -> Trial:
