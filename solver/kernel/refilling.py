@@ -42,7 +42,7 @@ class Refilling:
         self._costs = s.weight > 0  # whether a group can cost in a tier
         owners = np.repeat(np.arange(len(s.weight)), np.diff(s.budget_start))
         self._costs[owners, s.budget_tier[s.budgets]] = True
-        self._patience, self._halted = _PATIENCE, False
+        self._patience, self._halted, self.has_gained = _PATIENCE, False, False
 
     def improve(self, run: Loops, until: Deadline) -> bool:
         """Search each open tier until it stalls, more patiently at each call; return whether it gained."""
@@ -93,6 +93,7 @@ class Refilling:
         fill(layout, until)
         if layout.cost > cost:
             layout.restore(saved)
+        self.has_gained |= layout.cost < cost
         return layout.cost < cost
 
     def _follow(self, run: Loops) -> None:

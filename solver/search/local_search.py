@@ -201,8 +201,8 @@ class LocalSearch:
                 self._set_floors(until.fraction(0.1), len(self._names))
         descent.run(self._patience, until.fraction(0.6))
         with self._refilling_meanwhile(until):
-            self._close_tiers(until)
-            if fresh and self._loops:
+            self._close_tiers(until.fraction(0.8))
+            if fresh and self._loops and self._refilling.has_gained:
                 self._set_floors(until.fraction(0.5), len(self._names))
                 return
         for tier in range(len(self._names)):
@@ -218,7 +218,7 @@ class LocalSearch:
         descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
         self._refill(until, 0.12 if self._parallel else 0.3)
         with self._refilling_meanwhile(until):
-            self._close_tiers(until)
+            self._close_tiers(until.fraction(0.8))
             selection = self._ideal(until.fraction(0.5)) if descent.open_tiers() else None
         self._refill(until, 0.1)  # now with floors at which to stop
         if selection is None or descent.stopped or not descent.open_tiers():
@@ -290,12 +290,11 @@ class LocalSearch:
 
     def _close_tiers(self, until: Deadline) -> None:
         """Try to prove the layout's values by the pool and subset relaxations, down to the first failure."""
-        until = until.fraction(self._state.params.subset_share)
-        values = self._values()
+        values, share = self._values(), self._state.params.subset_share / 2
         for k, (name, value) in enumerate(values):
             if self._bound(name, values[:k], until, value) != value and not until.expired:
                 plan = {i.pod: i.node for i in self._descent.layout.items if i.node != i.home}
-                self._state.bound_by_subsets(name, values[:k], value, plan, until)
+                self._state.bound_by_subsets(name, values[:k], value, plan, until.fraction(share))
             if self._bound(name, values[:k], until, value) != value:
                 return
 

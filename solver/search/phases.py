@@ -142,6 +142,7 @@ BEFORE_LARGE: Final[tuple[Phase, ...]] = (
 LARGE_MODEL: Final[tuple[Phase, ...]] = (
     relax,
     improve_briefly,
+    solve_subsets,
     pack,
     search_for_a_share,
     improve_to_the_end,

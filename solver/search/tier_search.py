@@ -151,7 +151,7 @@ class Search:
         """Whether an exact method should run before local search."""
         state = self.state
         if state.grouped_share >= 0.5:
-            return state.gangs is not None or not self.problem.victims
+            return not self.problem.victims
         return state.leaves_out() and state.filling.worthwhile
 
     def _search_tiers(self) -> None:
