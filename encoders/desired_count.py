@@ -64,12 +64,12 @@ def _room(ctx: Context, group: Group, like: PodClass) -> Terms:
         most = min(_most(ctx, like, node), desired)
         if most <= 0:
             continue
-        room = ctx.model.new_int_var(0, most, f"room[{group.key},{cluster.node_names[node]}]")
+        capacity = ctx.model.new_int_var(0, most, f"room[{group.key},{cluster.node_names[node]}]")
         for key in group.topology_keys:
             literal = chosen_domain(ctx, group, key).get(int(cluster.domains(key).ids[node]))
-            ctx.model.add(room <= (0 if literal is None else most * literal))
-        _fit_beside(ctx, like, node, Terms().add(room, most))
-        total.add(room, most)
+            ctx.model.add(capacity <= (0 if literal is None else most * literal))
+        _fit_beside(ctx, like, node, Terms().add(capacity, most))
+        total.add(capacity, most)
     return total
 
 
@@ -88,28 +88,28 @@ def _most(ctx: Context, like: PodClass, node: int) -> int:
     return most
 
 
-def _fit_beside(ctx: Context, like: PodClass, node: int, room: Terms) -> None:
+def _fit_beside(ctx: Context, like: PodClass, node: int, capacity: Terms) -> None:
     """Bound the spare places by the capacity that the plan's pods leave free."""
     problem = ctx.problem
     wanted = wanted_room(problem.cluster, like.pod)
     if wanted is None:
         return
     used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[like.pod].key}]")
-    [variable], [upper] = room.variables, room.uppers
+    [variable], [upper] = capacity.variables, capacity.uppers
     ctx.model.add(variable <= upper * used)
     victims = problem.victims_on.get(node, ())
     classes = ctx.classes_on(node)
     usage = problem.cluster.usage
     for r, asked in enumerate(wanted):
         if asked > 0:
-            terms = Terms().extend(room, int(asked))
+            terms = Terms().extend(capacity, int(asked))
             for c in classes:
                 terms.extend(ctx.placed([c], [node]), int(usage[c.pod][r]))
             for v in victims:
                 terms.extend(ctx.evicted([v]), -int(v.usage[r]))
             free = int(problem.free_now[r, node])
             add_at_most(ctx.model, terms.coefficients, terms.variables, terms.uppers, free, when=used)
-    slots = Terms().extend(room).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
+    slots = Terms().extend(capacity).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
     free = int(problem.slots_now[node])
     add_at_most(ctx.model, slots.coefficients, slots.variables, slots.uppers, free, when=used)
 

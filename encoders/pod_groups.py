@@ -179,9 +179,9 @@ def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
             most = np.minimum(most, problem.most_free[r] // amount)
     ids = problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(most), dtype=np.int32)
     here = cls.mask & (ids >= 0)
-    room = np.zeros(int(ids.max(initial=-1)) + 1, dtype=np.int64)
-    np.add.at(room, ids[here], np.maximum(most, 0)[here])
-    ctx.at_most(_started(ctx, gangs), int((room // cls.size).sum()), name=f"gangs[{gangs[0].key}]")
+    capacity = np.zeros(int(ids.max(initial=-1)) + 1, dtype=np.int64)
+    np.add.at(capacity, ids[here], np.maximum(most, 0)[here])
+    ctx.at_most(_started(ctx, gangs), int((capacity // cls.size).sum()), name=f"gangs[{gangs[0].key}]")
 
 
 def _count_beside(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
@@ -197,8 +197,8 @@ def _count_beside(ctx: Context, gangs: Sequence[Group], members: Sequence[PodCla
         for c in others:
             if r not in c.served and c.request[r] >= amount:
                 taken.extend(ctx.placed([c], nodes), int(c.request[r]) // amount)
-        room = np.maximum(problem.most_free[r, nodes], 0) // amount
-        ctx.at_most(taken, int(room.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
+        capacity = np.maximum(problem.most_free[r, nodes], 0) // amount
+        ctx.at_most(taken, int(capacity.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
 
 
 def _started(ctx: Context, gangs: Sequence[Group]) -> Terms:

@@ -345,10 +345,10 @@ class _Round:
 
         def finish() -> tuple[Plan, Outcome, State]:
             self._watch(WORDS)
-            best, worth = outcome, value
+            best, valuation = outcome, value
             if scheduler == "optimal" and best.admissible:
-                best, worth = honoured_first(self._cluster, best, worth, self._options.prefer)
-            plan = build_plan(self._cluster, best, worth, bounds, scheduler, stats)
+                best, valuation = honoured_first(self._cluster, best, valuation, self._options.prefer)
+            plan = build_plan(self._cluster, best, valuation, bounds, scheduler, stats)
             return plan, best, replay(self._cluster, plan, self._options.prefer, self._watch)
 
         with collection_paused():  # a full one takes as long as the words
@@ -358,14 +358,14 @@ class _Round:
                 raise Unreplayed from None
         self._interrupted |= interrupted
         self._finishing = monotonic() - begin
-        told = stats.model_copy(
+        final = stats.model_copy(
             update={
                 "wall_seconds": round(self._waited + monotonic() - start, 3),
                 "interrupted": stats.interrupted or interrupted,
                 "progress": progress_of(stats.progress, plan.tiers, begin - self._start),
             }
         )
-        return SolvedRound(plan.model_copy(update={"stats": told}), best, self._cluster, end)
+        return SolvedRound(plan.model_copy(update={"stats": final}), best, self._cluster, end)
 
 
 def _bounds_of_greedy(

@@ -84,10 +84,10 @@ class GangRelaxation(PoolRelaxation):
         return bool(self._costs.get(name))
 
     def plan(
-        self, name: str, held: Sequence[tuple[str, int]], until: Deadline
+        self, name: str, fixed: Sequence[tuple[str, int]], until: Deadline
     ) -> tuple[dict[int, int] | None, int | None]:
         """Optimise a tier in integers; return the node of each placed pod (-1 for a victim), and a bound."""
-        values, least = self._blocks.solve(self._costs[name], self._held_rows(held), until)
+        values, least = self._blocks.solve(self._costs[name], self._fixed_rows(fixed), until)
         if values is None or least is None:
             return None, None
         return self._nodes(values), -least if name in self._maximised else least
@@ -106,8 +106,8 @@ class GangRelaxation(PoolRelaxation):
                     turn += 1
         return found
 
-    def _least(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
-        return self._blocks.bound(self._costs[name], self._held_rows(held), deadline)
+    def _least(self, name: str, fixed: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
+        return self._blocks.bound(self._costs[name], self._fixed_rows(fixed), deadline)
 
     def _add_class(self, cls: PodClass, copies: int = 1) -> dict[int, int]:
         return super()._add_class(cls, self._copies[cls.index]) if cls.index in self._copies else {}

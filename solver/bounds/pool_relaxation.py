@@ -153,15 +153,15 @@ class PoolRelaxation:
         self._values: Floats | None = None
         self._known: dict[Hashable, tuple[int, Floats | None]] = {}
 
-    def bound(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
-        """Bound a tier over the plans that are no worse than the `held` values; None if there is no bound."""
+    def bound(self, name: str, fixed: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
+        """Bound a tier over the plans that are no worse than the `fixed` values; None without a bound."""
         if name not in self._costs:
             return None
-        if (name, *held) not in self._known and (cost := self._least(name, held, deadline)) is not None:
-            self._known[name, *held] = cost, self._values
-        if (name, *held) not in self._known:
+        if (name, *fixed) not in self._known and (cost := self._least(name, fixed, deadline)) is not None:
+            self._known[name, *fixed] = cost, self._values
+        if (name, *fixed) not in self._known:
             return None
-        cost, self._values = self._known[name, *held]
+        cost, self._values = self._known[name, *fixed]
         return -cost - -cost % self._steps.get(name, 1) if name in self._maximised else max(cost, 0)
 
     def selection(self) -> Selection | None:
@@ -171,11 +171,11 @@ class PoolRelaxation:
         placed = [float(values[list(variables.values())].sum()) for variables in self._placed]
         return Selection(placed, [(victims, float(values[x])) for x, victims in self._groups.items()])
 
-    def _held_rows(self, held: Sequence[tuple[str, int]]) -> list[Row]:
-        return [Row(self._costs[n], -v if n in self._maximised else v) for n, v in held if n in self._costs]
+    def _fixed_rows(self, fixed: Sequence[tuple[str, int]]) -> list[Row]:
+        return [Row(self._costs[n], -v if n in self._maximised else v) for n, v in fixed if n in self._costs]
 
-    def _least(self, name: str, held: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
-        rows = self._held_rows(held)
+    def _least(self, name: str, fixed: Sequence[tuple[str, int]], deadline: Deadline) -> int | None:
+        rows = self._fixed_rows(fixed)
         zero = {
             x for row in rows if row.limit == 0 and min(row.terms.values(), default=0) > 0 for x in row.terms
         }

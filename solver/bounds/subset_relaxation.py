@@ -49,7 +49,7 @@ class _Progress:
 
 
 class SubsetRelaxation:
-    """The relaxations of one problem without moves or optional nodes."""
+    """The relaxations of one problem. They give no bounds if pods may move."""
 
     def __init__(self, problem: Problem, new_solver: cpsat.SolverFactory) -> None:
         self._problem, self._new_solver = problem, new_solver
@@ -73,7 +73,7 @@ class SubsetRelaxation:
         A later call continues where this one ended, if it has twice the time for the unsolved subset.
         """
         tier = tiers.OF_LEVEL.fullmatch(name)
-        if tier is None or tier[1] == "weight":
+        if tier is None or tier[1] == "weight" or self._problem.mobility is not None:
             return None
         known = self._known.setdefault((name, *fixed), _Progress())
         tighter, victims = min if tier[1] == "scheduled" else max, self._victims(dict(fixed))

@@ -52,14 +52,14 @@ def dive(columns: Columns, start: MasterSolution | None, until: Deadline, rounds
 
 
 class Dives:
-    """Repeated dives; `filled` is the best plan and `worth` the total weight of its pods."""
+    """Repeated dives; `filled` is the best plan and `profit` the total weight of its pods."""
 
     def __init__(self, columns: Columns, weights: Ints, seed: int, params: ColumnParams) -> None:
         self._columns, self._weights, self._params = columns, weights, params
         self._random = random.Random(seed)
         self._sizes, self._nodes = columns.left.copy(), tuple(columns.nodes)
         self.filled: list[Filled] = []
-        self.worth, self._best = 0, 0.0
+        self.profit, self._best = 0, 0.0
 
     def first(self, start: MasterSolution, until: Deadline) -> None:
         """Make the first plan."""
@@ -71,7 +71,7 @@ class Dives:
         # if every node is emptied, a second dive repeats the first
         most_idle = self._params.idle_dives if len(self.filled) > self._params.freed_nodes else 1
         idle = 0
-        while self.worth < target and idle < most_idle:
+        while self.profit < target and idle < most_idle:
             if until.expired or self._columns.stopped:
                 break
             # alternate sizes during a stall, since a larger neighbourhood may help
@@ -106,7 +106,7 @@ class Dives:
 
     def _keep(self, filled: list[Filled]) -> None:
         self.filled, self._best = filled, self._value(filled)
-        self.worth = total_weight(self._weights, filled)
+        self.profit = total_weight(self._weights, filled)
 
 
 def total_weight(weights: Ints, filled: Sequence[Filled]) -> int:

@@ -59,7 +59,7 @@ class Columns:
         params: ColumnParams,
     ) -> None:
         self._round, self._params = round_, params
-        self._weights, self._costs = relaxed.worth
+        self._weights, self._costs = relaxed.profit
         self._workers = workers
         most, each = params.priced_patterns, params.priced_each
         chosen = [

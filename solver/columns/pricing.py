@@ -51,7 +51,7 @@ class Pricing(Pricer):
         self.classes = np.flatnonzero(most > 0)
         self._pods = {c: model.new_int_var(0, int(most[c]), "") for c in self.classes.tolist()}
         self._taken = [model.new_int_var(0, number_of(kind, p.units), "") for p in patterns]
-        for r, capacity in enumerate(kind.room.tolist()):
+        for r, capacity in enumerate(kind.capacity.tolist()):
             asking = [c for c in self._pods if round_.requests[c, r] > 0]
             amounts = [int(round_.requests[c, r]) for c in asking]
             add_at_most(

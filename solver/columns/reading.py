@@ -91,7 +91,7 @@ def _counted(
         types=tuple(
             LikeNodes(
                 nodes=tuple(nodes),
-                room=capacity[:, nodes[0]],
+                capacity=capacity[:, nodes[0]],
                 limits=limits[:, nodes[0]],
                 sizes=sizes[nodes[0]],
                 devices=key.devices,
@@ -109,7 +109,7 @@ class _Key(NamedTuple):
 
     sizes: tuple[int, ...]
     devices: tuple[tuple[int, int], ...]
-    room: bytes
+    capacity: bytes
     limits: bytes
 
 

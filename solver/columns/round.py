@@ -42,14 +42,14 @@ class LikePods:
 class LikeNodes:
     """Equivalent nodes. All amounts are per node.
 
-    - `room` (resources + 1,): free resources and pod slots.
+    - `capacity` (resources + 1,): free resources and pod slots.
     - `limits` (classes,): the pod limit.
     - `sizes` (classes,): a pod's share of each of its devices; 0 if it gets none.
     - `devices`: pairs of free units and device count, largest first.
     """
 
     nodes: tuple[int, ...]
-    room: Ints
+    capacity: Ints
     limits: Ints
     sizes: Ints
     devices: tuple[tuple[int, int], ...]

@@ -108,7 +108,7 @@ class ColumnSearch:
             dives.first(start, end)
             dives.improve(target if columns.bound is None else min(target, columns.bound), end)
             best = max(best, dives.filled, key=partial(total_weight, weights))
-            if dives.worth >= target or self._stopped:
+            if dives.profit >= target or self._stopped:
                 break
         return best
 

@@ -54,7 +54,7 @@ class Objective(NamedTuple):
 
 
 class Relaxed(NamedTuple):
-    """An upper bound on the objective `worth`, and a solution of the relaxation.
+    """An upper bound on the objective `profit`, and a solution of the relaxation.
 
     - `duals` (classes,): the marginal value of a pod.
     - `pods` (types, classes): the fractional pod counts.
@@ -62,7 +62,7 @@ class Relaxed(NamedTuple):
     """
 
     bound: int
-    worth: Objective
+    profit: Objective
     duals: Floats
     pods: Floats
     regrets: list[Floats]
@@ -111,7 +111,7 @@ class TypeRelaxation:
             duals[index] = max(-found.duals[row], 0.0)
         return Relaxed(
             bound=-safe_bound(rows, cost, found.duals),
-            worth=Objective(weights, np.zeros(len(self._round.types))),
+            profit=Objective(weights, np.zeros(len(self._round.types))),
             duals=duals,
             pods=self._pods(found.values),
             regrets=self._pattern_costs(rows, cost, found.duals),
@@ -147,7 +147,7 @@ class TypeRelaxation:
         objective = Objective(weights * (1 + ceil((takes / weights).max(initial=0.0))), nodes_cost)
         return Relaxed(
             bound=floor(objective.pods @ sizes - nodes * (1 + found.values[part]) / 2),
-            worth=objective,
+            profit=objective,
             duals=objective.pods - takes,
             pods=self._pods(found.values),
             regrets=self._pattern_costs(rows, cost, found.duals),
@@ -181,7 +181,7 @@ class TypeRelaxation:
         round_, number = self._round, len(kind.nodes)
         most = np.minimum(round_.sizes, kind.limits * number)
         pods = {c: self._new(int(most[c]), c) for c in np.flatnonzero(most > 0).tolist()}
-        for r, capacity in enumerate(kind.room.tolist()):
+        for r, capacity in enumerate(kind.capacity.tolist()):
             asking = {c: int(round_.requests[c, r]) for c in pods if round_.requests[c, r] > 0}
             if asking:
                 unit = gcd(*asking.values())

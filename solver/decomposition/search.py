@@ -238,7 +238,7 @@ class _Parts:
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
             bound = sum(bounds) - constant
             # a cost is never negative
-            known.tell(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
+            known.add_bound(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
         if known.bounds() != valuation.by_name() and not interrupted and self._problem.fits_in_64_bits:
             with contained():
                 until = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)

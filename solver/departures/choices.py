@@ -30,7 +30,7 @@ class NodeType(NamedTuple):
     """Equivalent nodes: signature, free capacity, and victims as ((kind, usage), count)."""
 
     signature: int
-    room: tuple[int, ...]
+    capacity: tuple[int, ...]
     victims: tuple[tuple[tuple[int, tuple[int, ...]], int], ...]
 
 
@@ -41,7 +41,7 @@ class Choices:
     - `most` (S, D): per signature, a node's pod limit for each demand row.
     - `signature`, `nodes`, `times` (T,): each type's signature, nodes and node count.
     - `first` (T + 1,): the offset of each type's choices.
-    - `room` (R, P): free units after the evictions, rounded down; 0 on an overcommitted node.
+    - `capacity` (R, P): free units after the evictions, rounded down; 0 on an overcommitted node.
     - `start` (P + 1,), `kind`, `number` (E,): each choice's victims by kind, as compressed rows.
     - `ladders`: per type; a choice takes one step of each ladder.
     """
@@ -51,7 +51,7 @@ class Choices:
     nodes: Sequence[Ints]
     times: Ints
     first: Ints
-    room: Ints
+    capacity: Ints
     start: Ints
     kind: Ints
     number: Ints
@@ -88,7 +88,7 @@ def list_choices(
     ladders = [_ladders(kind.victims, kinds.most, alone=len(scarce.rows) == 1) for kind in types]
     if sum(prod(len(freed) for _, freed in mine) for mine in ladders) > params.most_choices:
         return None
-    listed = [_multiply(kind.room, mine) for kind, mine in zip(types, ladders, strict=True)]
+    listed = [_multiply(kind.capacity, mine) for kind, mine in zip(types, ladders, strict=True)]
     lengths = [capacities.shape[1] for capacities, *_ in listed]
     entries = np.concatenate([count for *_, count in listed])
     return Choices(
@@ -97,7 +97,8 @@ def list_choices(
         nodes=[np.array(nodes) for nodes in types.values()],
         times=np.array([len(nodes) for nodes in types.values()]),
         first=np.concatenate(([0], np.cumsum(lengths))),
-        room=np.concatenate([np.maximum(capacities, 0) for capacities, *_ in listed], axis=1) // scarce.units,
+        capacity=np.concatenate([np.maximum(capacities, 0) for capacities, *_ in listed], axis=1)
+        // scarce.units,
         start=np.concatenate(([0], np.cumsum(entries))),
         kind=np.concatenate([kind for _, kind, _, _ in listed]),
         number=np.concatenate([number for _, _, number, _ in listed]),

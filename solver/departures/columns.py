@@ -74,21 +74,21 @@ class Departures:
         self._best: tuple[DualValues, Best] | None = None
         self._ascents: dict[tuple[object, ...], _Ascent] = {}
 
-    def bound(self, name: str, held: Mapping[str, int], until: Deadline, attained: int) -> int | None:
+    def bound(self, name: str, fixed: Mapping[str, int], until: Deadline, attained: int) -> int | None:
         """Return a tier's lower bound given the fixed tiers, or None without dual values.
 
         The search ends once the bound reaches `attained`, the incumbent's value. A later call resumes it.
         """
-        if (key := (name, *held.items())) not in self._ascents:
-            if (center := self._initial_duals(name, held, until)) is None:
+        if (key := (name, *fixed.items())) not in self._ascents:
+            if (center := self._initial_duals(name, fixed, until)) is None:
                 return None
-            self._ascents[key] = self._ascend(center, name, held)
+            self._ascents[key] = self._ascend(center, name, fixed)
         params, run = self.params, self._ascents[key]
         master, least = run.master, params.least_box * self.weight
         self._best = run.best
 
         def price(solution: MasterSolution) -> bool:
-            value = self._add_groups(solution, name, held, master)
+            value = self._add_groups(solution, name, fixed, master)
             boxed, run.rounds = solution.box_slack > params.settled, run.rounds - 1
             if value > run.bound:
                 run.bound, run.middle = value, master.pod_duals(solution)
@@ -107,13 +107,13 @@ class Departures:
         run.best = self._best
         return -(-run.bound // SCALE)
 
-    def _ascend(self, center: MasterSolution, name: str, held: Mapping[str, int]) -> _Ascent:
+    def _ascend(self, center: MasterSolution, name: str, fixed: Mapping[str, int]) -> _Ascent:
         """Start column generation in a box around some dual values."""
-        master = Master(self.kinds, self.demand, np.ones(self._groups.number, dtype=np.int64), name, held)
+        master = Master(self.kinds, self.demand, np.ones(self._groups.number, dtype=np.int64), name, fixed)
         for column in self._of_groups:
             master.add(*column)
         self._best = None
-        bound, middle = self._add_groups(center, name, held, master), master.pod_duals(center)
+        bound, middle = self._add_groups(center, name, fixed, master), master.pod_duals(center)
         radius = np.maximum(self.params.box * middle, self.params.least_box * self.weight)
         master.box(middle, radius)
         return _Ascent(master, bound, self._best, middle, radius, self.params.rounds)
@@ -133,11 +133,11 @@ class Departures:
             found.append(sorted(mine, key=lambda v: (-int((*v.usage, 1)[rows[0]]), v.index)))
         return found
 
-    def _initial_duals(self, name: str, held: Mapping[str, int], until: Deadline) -> MasterSolution | None:
+    def _initial_duals(self, name: str, fixed: Mapping[str, int], until: Deadline) -> MasterSolution | None:
         """Solve the aggregate relaxation; its demand, budget and tier rows are numbered as in any master."""
         scarce, demand = self._scarce, self.demand
         nowhere = np.zeros(0, dtype=np.int64)
-        master = Master(self.kinds, demand, nowhere, name, held)
+        master = Master(self.kinds, demand, nowhere, name, fixed)
         reached: Bools = np.asarray((demand.limit > 0).any(axis=0))
         # Total capacity may exceed 64 bits, and the initial dual values need not be exact.
         capacity = np.maximum(scarce.free[:, reached], 0).sum(axis=1, dtype=np.float64)
@@ -156,19 +156,19 @@ class Departures:
         master.box(zeros, zeros + HIGHEST)
         return master.solve(until.remaining)
 
-    def find(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
+    def find(self, found: MasterSolution, name: str, fixed: Mapping[str, int], master: Master) -> int:
         """Add the best columns at the master's dual values; return how many were new."""
         before = len(self.known)
         for column in self._learn(
-            evaluate(self.choices, self.kinds, self.demand, held, _integer_duals(master, found, name))
+            evaluate(self.choices, self.kinds, self.demand, fixed, _integer_duals(master, found, name))
         ):
             self.give(master, column)
         return len(self.known) - before
 
-    def _add_groups(self, found: MasterSolution, name: str, held: Mapping[str, int], master: Master) -> int:
+    def _add_groups(self, found: MasterSolution, name: str, fixed: Mapping[str, int], master: Master) -> int:
         """Add each group's best column at the master's dual values; return the Lagrangian bound."""
         duals = _integer_duals(master, found, name)
-        best = evaluate(self.choices, self.kinds, self.demand, held, duals)
+        best = evaluate(self.choices, self.kinds, self.demand, fixed, duals)
         if self._best is None or best.value > self._best[1].value:
             self._best = duals, best
         self._learn(best)
@@ -213,7 +213,7 @@ class Departures:
 
 
 def departures_of(
-    problem: Problem, held: Mapping[str, int], params: DepartureParams = DEFAULT
+    problem: Problem, fixed: Mapping[str, int], params: DepartureParams = DEFAULT
 ) -> Departures | None:
     """Set up column generation; None if it is too large or no tighter than the aggregate relaxation."""
     if problem.mobility is not None or problem.optional or not problem.fits_in_64_bits:
@@ -223,16 +223,16 @@ def departures_of(
     scarce = scarce_resources(problem, params)
     if scarce is None:
         return None
-    demand = demand_of(problem, scarce, held)
+    demand = demand_of(problem, scarce, fixed)
     if not len(demand.size):
         return None
     reached = int((demand.limit > 0).any(axis=0).sum())
     if demand.least.sum() > params.most_pods * reached:
         return None
-    kinds = Kinds(problem, [name for name, value in held.items() if not value])
+    kinds = Kinds(problem, [name for name, value in fixed.items() if not value])
     choices = list_choices(problem, kinds, scarce, demand, params) if kinds.kinds else None
     if choices is None and len(scarce.rows) > 1:  # one resource has far fewer victim sets
-        return departures_of(problem, held, replace(params, most_rows=1))
+        return departures_of(problem, fixed, replace(params, most_rows=1))
     return None if choices is None else Departures(problem, kinds, scarce, demand, choices, params)
 
 

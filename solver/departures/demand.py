@@ -106,12 +106,12 @@ class Demand:
         return total
 
 
-def demand_of(problem: Problem, scarce: Scarce, held: Mapping[str, int]) -> Demand:
+def demand_of(problem: Problem, scarce: Scarce, fixed: Mapping[str, int]) -> Demand:
     """Return the demand that the fixed `scheduled` tiers imply; levels without one are omitted."""
     size = [min(cls.size, int(cls.limit.sum())) for cls in problem.classes]
     place = {priority: level for level, priority in enumerate(problem.levels)}
     level = [place[cls.priority] for cls in problem.classes]
-    least = [min(max(held.get(tiers.scheduled(priority), 0), 0), 2**31) for priority in problem.levels]
+    least = [min(max(fixed.get(tiers.scheduled(priority), 0), 0), 2**31) for priority in problem.levels]
     most = [sum(n for n, at in zip(size, level, strict=True) if at == k) for k in range(len(least))]
     whole = [k for k, (a, b) in enumerate(zip(least, most, strict=True)) if a and a >= b]
     merged = {k: whole[0] if k in whole else k for k in range(len(least))}

@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 
 
 def dive(
-    departures: Departures, name: str, held: Mapping[str, int], until: Deadline
+    departures: Departures, name: str, fixed: Mapping[str, int], until: Deadline
 ) -> dict[int, Column] | None:
     """Return a column for each node, as far as time allows; None if the master fails at once."""
     params, free = departures.params, departures.choices.times.copy()
-    master = Master(departures.kinds, departures.demand, free, name, held)
+    master = Master(departures.kinds, departures.demand, free, name, fixed)
     for column in departures.known:
         departures.give(master, column)
     penalties = params.penalty * departures.weight
@@ -34,34 +34,34 @@ def dive(
     taken: dict[int, int] = {}
     multiplicity: Floats | None = None
     first = np.inf
-    while (found := _priced(departures, name, held, master, until)) is not None:
+    while (found := _priced(departures, name, fixed, master, until)) is not None:
         columns, multiplicity = list(departures.known), found.multiplicity.copy()
         for q, number in taken.items():
             multiplicity[q] -= number
         first = min(first, found.objective)
         if not free.any() or found.objective > first + params.dive_rise:
             break
-        most, held_now = max(1, int(params.dive_share * free.sum())), 0
+        most, fixed_now = max(1, int(params.dive_share * free.sum())), 0
         for q in np.argsort(-multiplicity, kind="stable").tolist():
-            if multiplicity[q] < TOLERANCE or (multiplicity[q] < 1 - TOLERANCE and held_now >= most):
+            if multiplicity[q] < TOLERANCE or (multiplicity[q] < 1 - TOLERANCE and fixed_now >= most):
                 break
             kind = columns[q].kind
             if free[kind]:
                 taken[q] = taken.get(q, 0) + 1
                 free[kind] -= 1
-                held_now += 1
+                fixed_now += 1
                 master.require(q, taken[q])
-        if not held_now:  # the remaining multiplicities are within the tolerance
+        if not fixed_now:  # the remaining multiplicities are within the tolerance
             break
     return None if multiplicity is None else _rounded(departures, taken, multiplicity)
 
 
 def _priced(
-    departures: Departures, name: str, held: Mapping[str, int], master: Master, until: Deadline
+    departures: Departures, name: str, fixed: Mapping[str, int], master: Master, until: Deadline
 ) -> MasterSolution | None:
     """Generate columns and solve the master; None on timeout."""
     found = generate_columns(
-        master, lambda at: departures.find(at, name, held, master) > 0, until, departures.params.dive_rounds
+        master, lambda at: departures.find(at, name, fixed, master) > 0, until, departures.params.dive_rounds
     )
     return found if found is not None or until.expired else master.solve(until.remaining)
 

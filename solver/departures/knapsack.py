@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 class Knapsack:
     """The most valuable pods for every capacity up to `units`.
 
-    `need`, `most` and `prices` give each class's size, limit and value. `worth` (units + 1,) is the optimal
+    `need`, `most` and `prices` give each class's size, limit and value. `profit` (units + 1,) is the optimal
     value by capacity. With several resources, `need`, `units` and capacities have the resource as first axis.
     """
 
     def __init__(self, need: ArrayLike, most: Sequence[int], prices: Sequence[int], units: ArrayLike) -> None:
         self._need, tops = np.atleast_2d(need), np.atleast_1d(units).tolist()
-        self.worth = np.zeros(np.add(tops, 1), dtype=np.int64)
+        self.profit = np.zeros(np.add(tops, 1), dtype=np.int64)
         self._packages = []
         for c, (each, number, price) in enumerate(zip(self._need.T.tolist(), most, prices, strict=True)):
             fitting = min(
@@ -36,10 +36,10 @@ class Knapsack:
             )
             for count in _packages(fitting if price > 0 else 0):
                 above = tuple(slice(count * amount, None) for amount in each)
-                more = self.worth[tuple(slice(-count * amount or None) for amount in each)] + count * price
-                taken = np.zeros(self.worth.shape, dtype=bool)
-                np.greater(more, self.worth[above], out=taken[above])
-                np.maximum(more, self.worth[above], out=self.worth[above])
+                more = self.profit[tuple(slice(-count * amount or None) for amount in each)] + count * price
+                taken = np.zeros(self.profit.shape, dtype=bool)
+                np.greater(more, self.profit[above], out=taken[above])
+                np.maximum(more, self.profit[above], out=self.profit[above])
                 self._packages.append((c, count, taken))
 
     def pods(self, rooms: Ints) -> Ints:

@@ -3,7 +3,7 @@
 With dual values p_d >= 0 for pods, β_b >= 0 for disruptions and ω_t >= 0 for higher tiers, and z_d scheduled
 pods of demand row d:
 
-    L = min over z of Σ_d p_d·z_d − Σ_b β_b·allowed_b − Σ_t ω_t·held_t
+    L = min over z of Σ_d p_d·z_d − Σ_b β_b·allowed_b − Σ_t ω_t·fixed_t
         + Σ_n min over victim sets of n of [Σ_v cost_v − value of the best pods for the resulting capacity]
 
 Here cost_v is the cheaper of a compliant and a violating eviction of v. The pods' value is the minimum over
@@ -54,13 +54,13 @@ def _views(choices: Choices, demand: Demand) -> Iterator[tuple[Ints, Ints]]:
     """Yield requests and capacities: of all resources together on a coarser grid, then of each alone."""
     if (resources := len(demand.need)) > 1:
         steps = int((_MOST_CELLS / choices.most.size) ** (1 / resources)) + 1
-        unit = choices.room.max(axis=1, keepdims=True) // steps + 1
-        yield demand.need // unit, choices.room // unit
-    yield from zip(demand.need[:, None], choices.room[:, None], strict=True)
+        unit = choices.capacity.max(axis=1, keepdims=True) // steps + 1
+        yield demand.need // unit, choices.capacity // unit
+    yield from zip(demand.need[:, None], choices.capacity[:, None], strict=True)
 
 
 def evaluate(
-    choices: Choices, kinds: Kinds, demand: Demand, held: Mapping[str, int], prices: DualValues
+    choices: Choices, kinds: Kinds, demand: Demand, fixed: Mapping[str, int], prices: DualValues
 ) -> Best:
     """Evaluate the Lagrangian at some dual values, given the fixed tiers."""
     cost = kinds.costs(prices.tiers, prices.budgets)
@@ -70,11 +70,17 @@ def evaluate(
     sign = np.repeat(choices.signature, lengths)
     views = list(_views(choices, demand))
     sacks = [
-        [Knapsack(need, most.tolist(), prices.pods.tolist(), room.max(axis=1)) for need, room in views]
+        [
+            Knapsack(need, most.tolist(), prices.pods.tolist(), capacity.max(axis=1))
+            for need, capacity in views
+        ]
         for most in choices.most
     ]
     values = np.array(
-        [np.stack([mine[r].worth for mine in sacks])[sign, *room] for r, (_, room) in enumerate(views)]
+        [
+            np.stack([mine[r].profit for mine in sacks])[sign, *capacity]
+            for r, (_, capacity) in enumerate(views)
+        ]
     )
     tight = values.argmin(axis=0)
     adds = asked - values.min(axis=0)
@@ -88,5 +94,5 @@ def evaluate(
             here = np.flatnonzero((choices.signature == s) & (tight[chosen] == r))
             pods[here] = sack.pods(views[r][1][:, chosen[here]])
     value = demand.cheapest(prices.pods) - int(prices.budgets @ kinds.allowed)
-    value -= sum(prices.tiers.get(name, 0) * most for name, most in held.items())
+    value -= sum(prices.tiers.get(name, 0) * most for name, most in fixed.items())
     return Best(value + int(least @ choices.times), chosen, pods)

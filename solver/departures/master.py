@@ -5,7 +5,7 @@
     Σ over the rows of level l of z_d >= least_l         each level, 0 <= z_d <= size_d
     N_k + W_k >= Σ_q leaving_qk·λ_q                      each kind of victims
     Σ over the kinds that charge b of N_k <= allowed_b   each budget
-    Σ_k (within_tk·N_k + breaking_tk·W_k) <= held_t      each tier above
+    Σ_k (within_tk·N_k + breaking_tk·W_k) <= fixed_t      each tier above
     Σ_{q of type} λ_q = nodes of the type                each type of nodes
 
 Only its duals count for the bound (`solver.departures.lagrangian`). The columns u, and v which represent pods
@@ -34,9 +34,11 @@ if TYPE_CHECKING:
 
 
 class Master(RestrictedMaster):
-    """Minimises the tier `name` given the fixed tiers `held`; `times` (T,) counts each type's nodes."""
+    """Minimises the tier `name` given the `fixed` tiers; `times` (T,) counts each type's nodes."""
 
-    def __init__(self, kinds: Kinds, demand: Demand, times: Ints, name: str, held: Mapping[str, int]) -> None:
+    def __init__(
+        self, kinds: Kinds, demand: Demand, times: Ints, name: str, fixed: Mapping[str, int]
+    ) -> None:
         super().__init__()
         self._demand = self.add_rows(lower=np.zeros(len(demand.size)))
         levels = self.add_rows(lower=demand.least)
@@ -45,7 +47,7 @@ class Master(RestrictedMaster):
             self.add_variable(0, (row, -1), (levels[level], 1), upper=size)
         self._kinds = self.add_rows(lower=np.zeros(len(kinds.kinds)))
         self.budget_rows = self.add_rows(upper=kinds.allowed)
-        self.tier_rows = {t: self.add_rows(upper=most)[0] for t, most in held.items() if t in kinds.tiers}
+        self.tier_rows = {t: self.add_rows(upper=most)[0] for t, most in fixed.items() if t in kinds.tiers}
         for k, row in enumerate(self._kinds):
             ways = [(kinds.within, kinds.charged[:, k])]
             if kinds.may_break[k]:

@@ -27,25 +27,27 @@ class Departing:
     params: DepartureParams = DEFAULT
     _known: tuple[tuple[tuple[str, int], ...], Departures | None] | None = field(default=None, init=False)
 
-    def bound(self, name: str, held: Sequence[tuple[str, int]], attained: int, until: Deadline) -> int | None:
+    def bound(
+        self, name: str, fixed: Sequence[tuple[str, int]], attained: int, until: Deadline
+    ) -> int | None:
         """Bound a tier given the fixed ones, up to the value attained; None if no bound is available."""
         if until.expired or not name.startswith(("evicted", "violations")):
             return None
-        departures = self._departures(held)
+        departures = self._departures(fixed)
         if departures is None or name not in departures.kinds.tiers:
             return None
-        return departures.bound(name, dict(held), until, attained)
+        return departures.bound(name, dict(fixed), until, attained)
 
     def plan(
-        self, name: str, held: Sequence[tuple[str, int]], until: Deadline
+        self, name: str, fixed: Sequence[tuple[str, int]], until: Deadline
     ) -> tuple[list[tuple[int, Sequence[int]]], Mapping[int, int]] | None:
         """Round the master's solution; return each pod's node and classes, and the victims by class."""
-        departures = self._departures(held)
+        departures = self._departures(fixed)
         if departures is None or name not in departures.kinds.tiers:
             return None
-        departures.bound(name, dict(held), until.fraction(0.4), len(self.problem.cluster.pods))
+        departures.bound(name, dict(fixed), until.fraction(0.4), len(self.problem.cluster.pods))
         departures.forget(self.params.most_excess)
-        if (columns := dive(departures, name, dict(held), until)) is None:
+        if (columns := dive(departures, name, dict(fixed), until)) is None:
             return None
         places, leaving = [], Counter[int]()
         for node, column in columns.items():
@@ -56,9 +58,9 @@ class Departing:
                 leaving.update([v.index for v in victims for _ in v.pods][:step])
         return places, leaving
 
-    def _departures(self, held: Sequence[tuple[str, int]]) -> Departures | None:
+    def _departures(self, fixed: Sequence[tuple[str, int]]) -> Departures | None:
         """Return the column generator for the fixed `scheduled` tiers and the tiers fixed at 0."""
-        placed = tuple((name, value) for name, value in held if name.startswith("scheduled") or not value)
+        placed = tuple((name, value) for name, value in fixed if name.startswith("scheduled") or not value)
         if self._known is None or self._known[0] != placed:
-            self._known = placed, departures_of(self.problem, dict(held), self.params)
+            self._known = placed, departures_of(self.problem, dict(fixed), self.params)
         return self._known[1]

@@ -105,13 +105,13 @@ class _Builder:
     def _pending(self) -> Iterator[Item]:
         demand = self._capacities.demand
         sizes = (demand @ self._unit_sizes).tolist()
-        worth = weights_of(self._problem.cluster)
+        weights = weights_of(self._problem.cluster)
         leaders = {
-            gang.members[0]: self._weights[gang.tier] for gang in worth.gangs
+            gang.members[0]: self._weights[gang.tier] for gang in weights.gangs
         }  # one stands for its gang
         for cls, need, size in zip(self._problem.classes, self._packed(demand), sizes, strict=True):
             weight = self._weights[tiers.scheduled(cls.priority)]
-            weight += self._weights.get(tiers.weight(cls.priority), 0) * worth.of_pod.get(cls.pod, 0)
+            weight += self._weights.get(tiers.weight(cls.priority), 0) * weights.of_pod.get(cls.pod, 0)
             weight += self._weights[tiers.KEPT] if cls.pod in self._problem.cluster.kept else 0
             region, rules = self._region(usable_nodes(self._problem, cls)), self._rules.get(cls.pod)
             priority = cls.priority if cls.preempts else NO_PRIORITY

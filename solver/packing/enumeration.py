@@ -23,23 +23,23 @@ MOST_PAIRS = 2_000_000
 FEW_ROWS = 4
 
 
-def loads_between(weights: Ints, copies: Ints, floor: Ints, room: Ints, most: int) -> Ints | None:
+def loads_between(weights: Ints, copies: Ints, floor: Ints, capacity: Ints, most: int) -> Ints | None:
     """List all x, 0 <= x <= copies, with floor <= weights·x <= room in every row.
 
     `weights` (rows, variables) is non-negative. Returns (found, variables), or None if there are more than
     `most` or a half is too large.
     """
     # heaviest first, which prunes early
-    heavy = (weights / np.maximum(room, 1)[:, None]).max(axis=0, initial=0.0)
+    heavy = (weights / np.maximum(capacity, 1)[:, None]).max(axis=0, initial=0.0)
     order = np.argsort(-heavy, kind="stable")
     halves = []
     for mine in (order[::2], order[1::2]):
-        half = assignments(weights[:, mine], copies[mine], room, _fewer(MOST_HALVES, room))
+        half = assignments(weights[:, mine], copies[mine], capacity, _fewer(MOST_HALVES, capacity))
         if half is None:
             return None
         halves.append((mine, half))
     (left, ones), (right, others) = halves
-    pairs = _pairs(ones.loads, others.loads, floor, room)
+    pairs = _pairs(ones.loads, others.loads, floor, capacity)
     if pairs is None or len(pairs[0]) > most:
         return None
     found = np.empty((len(pairs[0]), len(copies)), dtype=np.int64)
@@ -72,17 +72,17 @@ class Assignments:
         return found
 
 
-def assignments(weights: Ints, copies: Ints, room: Ints, most: int) -> Assignments | None:
+def assignments(weights: Ints, copies: Ints, capacity: Ints, most: int) -> Assignments | None:
     """List all 0 <= x <= copies with weights·x <= room; None if a variable needs over `most` trials."""
-    loads = np.zeros((1, len(room)), dtype=np.int64)
+    loads = np.zeros((1, len(capacity)), dtype=np.int64)
     none = np.zeros(1, dtype=np.int64)
     made = [(none, none, none)]
     for variable, (weight, top) in enumerate(zip(weights.T, copies.tolist(), strict=True)):
         if len(loads) * (top + 1) > most:
             return None
         counts = np.arange(1, top + 1)
-        new = (loads[:, None, :] + counts[None, :, None] * weight).reshape(-1, len(room))
-        fits = np.flatnonzero((new <= room).all(axis=1))
+        new = (loads[:, None, :] + counts[None, :, None] * weight).reshape(-1, len(capacity))
+        fits = np.flatnonzero((new <= capacity).all(axis=1))
         made.append((fits // max(top, 1), np.full(len(fits), variable), fits % max(top, 1) + 1))
         loads = np.concatenate((loads, new[fits]))
     base, variables, count = (np.concatenate(part) for part in zip(*made, strict=True))

@@ -45,7 +45,7 @@ class Verdict(Enum):
     OPEN = auto()
 
 
-class Answer(NamedTuple):
+class NodeCountResult(NamedTuple):
     """A verdict and, if attained, the newly scheduled pods by (class, node)."""
 
     verdict: Verdict
@@ -82,33 +82,35 @@ class NodeCount:
             self._pools[level] = self._pool(level, int(most))
         return self._pools[level] is not None
 
-    def decide(self, held: Sequence[tuple[str, int]], name: str, target: int, until: Deadline) -> Answer:
+    def decide(
+        self, fixed: Sequence[tuple[str, int]], name: str, target: int, until: Deadline
+    ) -> NodeCountResult:
         """Decide whether a tier can reach a target, given the fixed higher tiers."""
-        least = {**dict(held), name: target}
+        least = {**dict(fixed), name: target}
         level = self._level(name)
         if not self.lists(name, until.remaining):
-            return Answer(Verdict.OPEN)
+            return NodeCountResult(Verdict.OPEN)
         pool = self._pools[level]
         assert pool is not None
         covering = self._covering(level, *pool, least)
         if min(covering.spare) < 0:
-            return Answer(Verdict.REFUTED)
+            return NodeCountResult(Verdict.REFUTED)
         relaxation = self._relaxations.setdefault(level, Relaxation(covering))
         relaxation.spare(covering.spare)
         relaxed = relaxation.solve(covering.sizes, until)
         if relaxed is None:
-            return Answer(Verdict.OPEN)
+            return NodeCountResult(Verdict.OPEN)
         proof = prove(covering, relaxed.prices)
         if proof.refuted:
-            return Answer(Verdict.REFUTED)
+            return NodeCountResult(Verdict.REFUTED)
         usable = np.flatnonzero(proof.usable)
         cheap = usable[np.argsort(proof.slack[usable], kind="stable")[: self.params.most_dived]]
         fewer = replace(covering, patterns=covering.patterns[cheap])
         taken = dive(fewer, Relaxation(fewer), self.seed, self.params, until)
         if taken is not None:
-            return Answer(Verdict.ATTAINED, self._counts(pool[0], fewer, taken))
+            return NodeCountResult(Verdict.ATTAINED, self._counts(pool[0], fewer, taken))
         if len(usable) > self.params.most_chosen:
-            return Answer(Verdict.OPEN)
+            return NodeCountResult(Verdict.OPEN)
         return self._choose(pool[0], replace(covering, patterns=covering.patterns[usable]), until)
 
     def _level(self, name: str) -> int:
@@ -140,7 +142,7 @@ class NodeCount:
         spare = [int(sizes[g].sum()) - least.get(name, 0) for g, name in zip(groups, names, strict=True)]
         return Covering(patterns, int(self.nodes.sum()), sizes, groups, spare)
 
-    def _choose(self, chosen: Ints, covering: Covering, until: Deadline) -> Answer:
+    def _choose(self, chosen: Ints, covering: Covering, until: Deadline) -> NodeCountResult:
         """Let CP-SAT decide."""
         model = cp_model.CpModel()
         taken = [model.new_int_var(0, covering.nodes, "") for _ in covering.patterns]
@@ -161,9 +163,9 @@ class NodeCount:
         solver.parameters.cp_model_probing_level = 0
         result = cpsat.solve(solver, model, if_infeasible="proof")
         if not result.found:
-            return Answer(Verdict.REFUTED if result.infeasible else Verdict.OPEN)
+            return NodeCountResult(Verdict.REFUTED if result.infeasible else Verdict.OPEN)
         every = [p for p, variable in enumerate(taken) for _ in range(solver.value(variable))]
-        return Answer(Verdict.ATTAINED, self._counts(chosen, covering, every))
+        return NodeCountResult(Verdict.ATTAINED, self._counts(chosen, covering, every))
 
     def _counts(self, chosen: Ints, covering: Covering, taken: Sequence[int]) -> dict[tuple[int, int], int]:
         """Assign a node to each chosen pattern, and each pod to the first pattern with a slot for it."""

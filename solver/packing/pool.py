@@ -25,25 +25,25 @@ MOST_COPIES = 127
 CHUNK = 50_000
 
 
-def maximal_patterns(weights: Ints, copies: Ints, room: Ints, most: int) -> Counts | None:
+def maximal_patterns(weights: Ints, copies: Ints, capacity: Ints, most: int) -> Counts | None:
     """List all maximal x with 0 <= x <= copies and weights·x <= room, as (patterns, classes).
 
     `weights` (rows, classes) is non-negative. Returns None beyond `most` assignments, maximal or not.
     """
-    if (room < 0).any() or copies.max(initial=0) > MOST_COPIES:
+    if (capacity < 0).any() or copies.max(initial=0) > MOST_COPIES:
         return None
     # heaviest first, which prunes early
-    heavy = (weights / np.maximum(room, 1)[:, None]).max(axis=0, initial=0.0)
+    heavy = (weights / np.maximum(capacity, 1)[:, None]).max(axis=0, initial=0.0)
     order = np.argsort(-heavy, kind="stable")
     weights, copies = weights[:, order], copies[order]
-    every = assignments(weights, copies, room, most)
+    every = assignments(weights, copies, capacity, most)
     if every is None:
         return None
     found = []
     for begin in range(0, len(every.loads), CHUNK):
         chosen = np.arange(begin, min(begin + CHUNK, len(every.loads)))
         patterns = np.ascontiguousarray(every.of(chosen).T, dtype=np.int8)
-        free = np.ascontiguousarray((room - every.loads[chosen]).T)
+        free = np.ascontiguousarray((capacity - every.loads[chosen]).T)
         full = np.ones(len(chosen), dtype=np.bool_)
         for weight, pattern, top in zip(weights.T.tolist(), patterns, copies.tolist(), strict=True):
             fits = pattern < top

@@ -72,18 +72,18 @@ class Packing:
         return bool(np.logical_or.reduce(self.sides.nodes)[self.node_count.nodes].all())
 
     def plan(
-        self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: Deadline
+        self, fixed: Sequence[tuple[str, int]], names: Sequence[str], effort: int, until: Deadline
     ) -> Mapping[tuple[int, int], int] | None:
-        """Find a packing that keeps the tiers `held` and optimises `names` in order; None on failure.
+        """Find a packing that keeps the tiers `fixed` and optimises `names` in order; None on failure.
 
         `effort` limits the fills per node, and grows while packing has taken less time than the quotas. Each
         repeated call uses a new seed.
         """
         problem, sides = self.problem, self.sides
-        asked = (*held, *names, effort)
+        asked = (*fixed, *names, effort)
         earlier = self._tries[asked]
         self._tries[asked] += 1
-        known = self._quotas_of(held, names, until)
+        known = self._quotas_of(fixed, names, until)
         if known is None:
             return None
         plan, seconds = known
@@ -100,13 +100,13 @@ class Packing:
         return counts
 
     def _quotas_of(
-        self, held: Sequence[tuple[str, int]], names: Sequence[str], until: Deadline
+        self, fixed: Sequence[tuple[str, int]], names: Sequence[str], until: Deadline
     ) -> tuple[Quotas, float] | None:
         """Return the cached quotas and the seconds that they took."""
-        asked = (*held, *names)
+        asked = (*fixed, *names)
         if asked not in self._quotas:
             start = monotonic()
-            found = quotas(self.problem, self.sides, held, names, self.new_solver, self.params, until)
+            found = quotas(self.problem, self.sides, fixed, names, self.new_solver, self.params, until)
             if found is None:
                 return None
             self._quotas[asked] = found, monotonic() - start
@@ -123,6 +123,6 @@ class Packing:
                 return found
             effort *= self.params.more_fillings
 
-    def tried(self, held: Sequence[tuple[str, int]], names: Sequence[str], effort: int) -> bool:
+    def tried(self, fixed: Sequence[tuple[str, int]], names: Sequence[str], effort: int) -> bool:
         """Whether these arguments were already tried."""
-        return self._tries[(*held, *names, effort)] > 0
+        return self._tries[(*fixed, *names, effort)] > 0

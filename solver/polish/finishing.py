@@ -42,7 +42,7 @@ def polished(
     if plan.value.costs != found_costs:
         known = Incumbent(cluster, plan.outcome, plan.value)
         for k, tier in enumerate(plan.value.tiers):
-            known.tell(tier.name, trivial_bound(cluster, tier.name))
-            known.tell(tier.name, bounds[tier.name][0], found_costs[:k])
+            known.add_bound(tier.name, trivial_bound(cluster, tier.name))
+            known.add_bound(tier.name, bounds[tier.name][0], found_costs[:k])
         bounds = {name: (bound, bound == known.value(name)) for name, bound in known.bounds().items()}
     return replace(found, best=plan.outcome, valuation=plan.value, bounds=bounds)

@@ -191,4 +191,4 @@ def _tell(state: SearchState, bounds: Mapping[int, int]) -> None:
     for k, tier in enumerate(state.incumbent.valuation.tiers):
         for level, bound in bounds.items():
             if tier.name == tiers.scheduled(level):
-                state.incumbent.tell(tier.name, bound, state.incumbent.valuation.costs[:k])
+                state.incumbent.add_bound(tier.name, bound, state.incumbent.valuation.costs[:k])

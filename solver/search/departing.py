@@ -14,7 +14,7 @@ _ATTEMPTS = 4
 def count_departures(run: TierRun) -> None:
     """Bound a tier of evictions or violations."""
     state, until = run.state, run.until.fraction(run.params.relaxation_share)
-    state.bound_by_victim_sets(run.name, state.held, state.value(run.name), until)
+    state.bound_by_victim_sets(run.name, state.fixed, state.value(run.name), until)
 
 
 def choose_departures(run: TierRun) -> None:
@@ -23,10 +23,10 @@ def choose_departures(run: TierRun) -> None:
     if state.grouped_share > 0.1:
         return  # the columns ignore pod groups; a few can be repaired
     until = run.until.fraction(run.params.departures_share)
-    bound = state.departing.bound(run.name, state.held, state.value(run.name), until.fraction(0.3))
+    bound = state.departing.bound(run.name, state.fixed, state.value(run.name), until.fraction(0.3))
     if bound is None or 2 * bound < state.bound(run.name):
         return  # other constraints than capacity decide this tier
-    found = state.departing.plan(run.name, state.held, until.fraction(0.7))
+    found = state.departing.plan(run.name, state.fixed, until.fraction(0.7))
     for attempt in range(_ATTEMPTS):
         if found is not None and not (until.expired or run.done()):
             Random(attempt).shuffle(found[0])

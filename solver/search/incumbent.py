@@ -81,7 +81,7 @@ class Incumbent:
             self.best, self.valuation = outcome, valuation
             self._note(*self._place)
 
-    def tell(self, name: str, bound: int, given: tuple[int, ...] = ()) -> None:
+    def add_bound(self, name: str, bound: int, given: tuple[int, ...] = ()) -> None:
         """Record a bound.
 
         Parameters

@@ -277,10 +277,10 @@ class LocalSearch:
 
     def _ideal(self, until: Deadline) -> Selection | None:
         """Solve the relaxation lexicographically and aim at its values; None if time runs out."""
-        held: list[tuple[str, int]] = []
+        fixed: list[tuple[str, int]] = []
         values = self._values()
         for k, (name, value) in enumerate(values):
-            held.append((name, self._bound(name, held, until, value if held == values[:k] else None)))
+            fixed.append((name, self._bound(name, fixed, until, value if fixed == values[:k] else None)))
         return None if until.expired else self._state.pools.selection()
 
     def _values(self) -> list[tuple[str, int]]:
@@ -307,17 +307,17 @@ class LocalSearch:
                 self._bound(name, values[:k], until, value)
 
     def _bound(
-        self, name: str, held: list[tuple[str, int]], until: Deadline, attained: int | None = None
+        self, name: str, fixed: list[tuple[str, int]], until: Deadline, attained: int | None = None
     ) -> int:
-        """Bound the tier below the `held` ones, and make the bound its floor."""
+        """Bound the tier below the `fixed` ones, and make the bound its floor."""
         incumbent = self._state.incumbent
-        given = self._state.costs_of(held)
+        given = self._state.costs_of(fixed)
         wanted = incumbent.bound(name, given) != attained and not (until.expired or self._descent.stopped)
-        if wanted and (found := self._state.pools.bound(name, held, until)) is not None:
-            incumbent.tell(name, found, given)
+        if wanted and (found := self._state.pools.bound(name, fixed, until)) is not None:
+            incumbent.add_bound(name, found, given)
         bound = incumbent.bound(name, given)
         assert bound is not None  # every tier has a trivial bound
-        self._descent.floors[len(held)] = incumbent.cost(name, bound) + self._offsets[len(held)]
+        self._descent.floors[len(fixed)] = incumbent.cost(name, bound) + self._offsets[len(fixed)]
         return bound
 
     def _offer(self) -> None:

@@ -44,10 +44,10 @@ def _try(
     run: TierRun, target: int, below: Sequence[str], effort: int, until: Deadline, *, again: bool = False
 ) -> None:
     """Offer the plan that packing finds, if any; earlier targets are retried only on request."""
-    held, filling = [*run.state.held, (run.name, target)], run.state.filling
-    if filling.tried(held, below, effort) and not again:
+    fixed, filling = [*run.state.fixed, (run.name, target)], run.state.filling
+    if filling.tried(fixed, below, effort) and not again:
         return
-    found = filling.plan(held, below, effort, until)
+    found = filling.plan(fixed, below, effort, until)
     if found is not None:
         _offer(run, found)
 
@@ -68,13 +68,13 @@ def count_nodes(run: TierRun) -> None:
     for target in range(state.bound(name), state.value(name), -1):
         if until.expired or not run.open() or state.value(name) >= target:
             return
-        answer = state.filling.node_count.decide(state.held, name, target, until)
+        answer = state.filling.node_count.decide(state.fixed, name, target, until)
         if answer.verdict is Verdict.ATTAINED:
             _offer(run, answer.counts)
             return
         told &= answer.verdict is Verdict.REFUTED
         if told:
-            state.tell(name, target - 1)
+            state.add_bound(name, target - 1)
 
 
 def _names(run: TierRun) -> Sequence[str]:

@@ -26,6 +26,7 @@ from .tier_run import TierRun
 if TYPE_CHECKING:
     from ..model.round_model import SearchResult
     from ..model.solution import Solution
+    from .state import SearchState
 
 Phase: TypeAlias = Callable[[TierRun], None]
 
@@ -42,10 +43,10 @@ def add_up(run: TierRun) -> None:
     """Bound the tier by rows summed over the nodes."""
     state = run.state
     seconds = min(run.params.sums_limit, run.params.relaxation_share * run.until.remaining)
-    bound = state.sum_bounds.of(run.name, state.held, seconds)
+    bound = state.sum_bounds.of(run.name, state.fixed, seconds)
     state.interrupted |= state.sum_bounds.interrupted
     if bound is not None:
-        state.tell(run.name, bound)
+        state.add_bound(run.name, bound)
 
 
 def solve_subsets(run: TierRun) -> None:
@@ -53,7 +54,7 @@ def solve_subsets(run: TierRun) -> None:
     state, until = run.state, run.until.fraction(run.params.subset_share)
     plan = {**state.incumbent.best.placed, **dict.fromkeys(state.incumbent.best.victims, OUT)}
     if run.open():
-        state.bound_by_subsets(run.name, state.held, state.value(run.name), plan, until)
+        state.bound_by_subsets(run.name, state.fixed, state.value(run.name), plan, until)
 
 
 def relax(run: TierRun) -> None:
@@ -69,8 +70,8 @@ def relax(run: TierRun) -> None:
     least, interrupted = run_interruptibly(lambda: relaxed(rows, cost, seconds, stopper), stopper.interrupt)
     state.interrupted |= interrupted
     if least is not None:
-        state.tell(run.name, goal.terms.constant + (least if goal.sense == "min" else -least))
-    if (known := state.incumbent.bound(run.name, state.held_costs())) is not None:
+        state.add_bound(run.name, goal.terms.constant + (least if goal.sense == "min" else -least))
+    if (known := state.incumbent.bound(run.name, state.fixed_costs())) is not None:
         model.bound(run.name, known)
 
 
@@ -172,7 +173,7 @@ def _search_whole(run: TierRun, until: Deadline, workers: int = 0) -> None:
         if result.infeasible:
             raise state.incumbent.contradiction("the model has no solution although a plan is known")
         if result.bound is not None:
-            state.tell(run.name, result.bound)
+            state.add_bound(run.name, result.bound)
         if result.solution is None:
             return
         decoded = state.decode(result.solution, run.names)
@@ -197,10 +198,10 @@ def _settle_all(run: TierRun, solution: Solution) -> None:
     They stay open if the decoded plan changed a higher tier.
     """
     state = run.state
-    given = state.held_costs()
+    given = state.fixed_costs()
     for name in run.group:
         value = solution.goals.get(name, 0)
-        state.incumbent.tell(name, value, given)
+        state.incumbent.add_bound(name, value, given)
         given = (*given, state.incumbent.cost(name, value))
     if state.moved():
         return
@@ -232,3 +233,19 @@ def settle(run: TierRun, phases: Sequence[Phase]) -> int:
         return 0
     run.state.settle(run.name)
     return 1
+
+
+def search_tiers(state: SearchState, search: Callable[[Sequence[str], int], int] | None) -> None:
+    """Fix the tiers in order, until one is open and cannot be searched.
+
+    `search` takes the names of all tiers and the index of an open one, and returns how many it settled.
+    """
+    names, k = list(state.incumbent.valuation.by_name()), 0
+    while k < len(names[: state.options.tiers]):
+        if state.closed(names[k]):
+            state.settle(names[k])
+            k += 1
+        elif search is None or state.seconds_left <= 0 or state.interrupted:
+            return
+        else:
+            k = state.reopen(k + search(names, k))

@@ -70,7 +70,7 @@ class SearchState:
         Start and end of the search, on the monotonic clock.
     incumbent : Incumbent
         The best plan and the bounds.
-    held : list of (str, int)
+    fixed : list of (str, int)
         The fixed tiers and their values, highest first.
     sequencer : Sequencer
         Puts assignments in order.
@@ -92,7 +92,7 @@ class SearchState:
     watch: ProgressListener = unwatched
     interrupted: bool = False
     filled: bool = False
-    held: list[tuple[str, int]] = field(default_factory=list)
+    fixed: list[tuple[str, int]] = field(default_factory=list)
     validation_seconds: float = field(default=0.0, init=False)
     deadline: Deadline = field(init=False)
     decisions: int = field(init=False)
@@ -110,7 +110,7 @@ class SearchState:
         self.incumbent = Incumbent(cluster, nothing, valuate(cluster, nothing, self.options.prefer))
         for tier in self.incumbent.valuation.tiers:
             if tier.name not in PREFERENCES:
-                self.incumbent.tell(tier.name, self.trivial_bound(tier.name))
+                self.incumbent.add_bound(tier.name, self.trivial_bound(tier.name))
 
     # -- models, built on first use with the tiers fixed so far --
 
@@ -139,7 +139,7 @@ class SearchState:
         """The model node by node."""
         if self._model is None:
             self._model = RoundModel(self.problem, self.options, self.watch)
-            for name, value in self.held:
+            for name, value in self.fixed:
                 if name in self._model.goals:
                     self._model.fix(name, value)
         return self._model
@@ -198,7 +198,7 @@ class SearchState:
         bound = self.incumbent.bound(name)
         if bound is None:
             bound = self.trivial_bound(name)
-            self.incumbent.tell(name, bound)
+            self.incumbent.add_bound(name, bound)
         return bound
 
     def trivial_bound(self, name: str) -> int:
@@ -245,13 +245,13 @@ class SearchState:
     def settle(self, name: str) -> None:
         """Fix a tier at the best plan's value."""
         value = self.value(name)
-        self.held.append((name, value))
+        self.fixed.append((name, value))
         self._fix(name, value)
         self.report(name, value, self.bound(name))
 
     def moved(self) -> bool:
         """Whether the best plan has improved a fixed tier, possibly at the expense of lower ones."""
-        return any(self.value(name) != value for name, value in self.held)
+        return any(self.value(name) != value for name, value in self.fixed)
 
     def reopen(self, k: int) -> int:
         """Fix the tiers at the best plan's values, down to the first one in which it is worse.
@@ -262,14 +262,14 @@ class SearchState:
             The tier to continue with: the k-th, or the first fixed tier in which the best plan is worse.
         """
         cost, value_of = self.incumbent.cost, self.value
-        held = enumerate(self.held)
-        broken = next((j for j, (n, value) in held if cost(n, value_of(n)) > cost(n, value)), None)
+        fixed = enumerate(self.fixed)
+        broken = next((j for j, (n, value) in fixed if cost(n, value_of(n)) > cost(n, value)), None)
         if broken is not None:
             self._model = self._lns = None
-            del self.held[broken:]
-        for place, (name, value) in enumerate(self.held):
+            del self.fixed[broken:]
+        for place, (name, value) in enumerate(self.fixed):
             if (now := value_of(name)) != value:
-                self.held[place] = name, now
+                self.fixed[place] = name, now
                 self._fix(name, now)
         return k if broken is None else broken
 
@@ -301,32 +301,32 @@ class SearchState:
             raise InternalError(f"a candidate plan fails its replay: {fault}", dump(cluster, outcome))
         self.validation_seconds = monotonic() - start
 
-    def tell(self, name: str, bound: int, held: Sequence[tuple[str, int]] | None = None) -> None:
+    def add_bound(self, name: str, bound: int, fixed: Sequence[tuple[str, int]] | None = None) -> None:
         """Record a bound that is conditional on the higher tiers' values; by default, the fixed ones."""
-        self.incumbent.tell(name, bound, self.costs_of(self.held if held is None else held))
+        self.incumbent.add_bound(name, bound, self.costs_of(self.fixed if fixed is None else fixed))
 
     def costs_of(self, values: Sequence[tuple[str, int]]) -> tuple[int, ...]:
         """Return values of tiers as costs."""
         return tuple(self.incumbent.cost(*pair) for pair in values)
 
     def bound_by_victim_sets(
-        self, name: str, held: Sequence[tuple[str, int]], value: int, until: Deadline
+        self, name: str, fixed: Sequence[tuple[str, int]], value: int, until: Deadline
     ) -> None:
-        """Bound a tier of evictions or violations, given the `held` values; stop if that reaches `value`."""
+        """Bound a tier of evictions or violations, given the `fixed` values; stop if that reaches `value`."""
         until = min(until, Deadline.after(self.params.departures_limit))
-        if (bound := self.departing.bound(name, held, value, until)) is not None:
-            self.tell(name, bound, held)
+        if (bound := self.departing.bound(name, fixed, value, until)) is not None:
+            self.add_bound(name, bound, fixed)
 
     def bound_by_subsets(
-        self, name: str, held: Sequence[tuple[str, int]], value: int, plan: Placements, until: Deadline
+        self, name: str, fixed: Sequence[tuple[str, int]], value: int, plan: Placements, until: Deadline
     ) -> None:
         """Bound a tier by the classes that seem to decide it in a plan; stop if that reaches `value`."""
-        if (bound := self.subsets.bound(name, held, value, plan, until)) is not None:
-            self.tell(name, bound, held)
+        if (bound := self.subsets.bound(name, fixed, value, plan, until)) is not None:
+            self.add_bound(name, bound, fixed)
 
-    def held_costs(self) -> tuple[int, ...]:
+    def fixed_costs(self) -> tuple[int, ...]:
         """Return the values of the fixed tiers, as costs."""
-        return self.costs_of(self.held)
+        return self.costs_of(self.fixed)
 
     def hint(self, goals: Sequence[str]) -> None:
         """Hint the best plan to the model, unless it violates a fixed tier."""

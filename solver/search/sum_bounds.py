@@ -24,7 +24,7 @@ def bound_open_tiers(pools: PoolRelaxation, incumbent: Incumbent, until: Deadlin
     values = list(incumbent.valuation.by_name().items())
     for k, (name, value) in enumerate(values):
         if incumbent.bound(name) != value and (bound := pools.bound(name, values[:k], until)) is not None:
-            incumbent.tell(name, bound, incumbent.valuation.costs[:k])
+            incumbent.add_bound(name, bound, incumbent.valuation.costs[:k])
 
 
 class SumBounds:
@@ -47,10 +47,10 @@ class SumBounds:
             self._sums.add_room()
         return self._sums
 
-    def of(self, name: str, held: Sequence[tuple[str, int]], seconds: float) -> int | None:
+    def of(self, name: str, fixed: Sequence[tuple[str, int]], seconds: float) -> int | None:
         """Bound a tier with the higher tiers fixed; None if the aggregate relaxation does not cover it."""
         sums, solver = self.prepare(), new_solver(self._options, seconds)
-        bound, interrupted = run_interruptibly(lambda: sums.bound(name, held, solver), solver.stop_search)
+        bound, interrupted = run_interruptibly(lambda: sums.bound(name, fixed, solver), solver.stop_search)
         self.interrupted |= interrupted
         return bound
 
@@ -62,13 +62,13 @@ class SumBounds:
         limit : float
             Seconds for each tier.
         """
-        held: list[tuple[str, int]] = []
+        fixed: list[tuple[str, int]] = []
         for k, tier in enumerate(incumbent.valuation.tiers):
             if tier.name in PREFERENCES:  # sums say nothing of them
                 return
             seconds = min(limit, until.remaining)
             if incumbent.bound(tier.name) != tier.value and seconds > 0:
-                bound = self.of(tier.name, held, seconds)
+                bound = self.of(tier.name, fixed, seconds)
                 if bound is not None:
-                    incumbent.tell(tier.name, bound, incumbent.valuation.costs[:k])
-            held.append((tier.name, tier.value))
+                    incumbent.add_bound(tier.name, bound, incumbent.valuation.costs[:k])
+            fixed.append((tier.name, tier.value))

@@ -30,7 +30,7 @@ from .construction import repair, smallest_first
 from .domain_relaxation import DomainRelaxation
 from .local_search import LocalSearch
 from .params import SearchParams, default_params
-from .phases import BEFORE_LARGE, LARGE_MODEL, SMALL_MODEL, settle, take
+from .phases import BEFORE_LARGE, LARGE_MODEL, SMALL_MODEL, search_tiers, settle, take
 from .state import SearchState
 from .sum_bounds import bound_open_tiers
 from .tier_run import TierRun
@@ -115,7 +115,7 @@ class Search:
                 self._consider(waiting[0])
                 del waiting[0]
             for bound in warm_start.bounds:
-                state.incumbent.tell(bound.tier, bound.value, bound.given)
+                state.incumbent.add_bound(bound.tier, bound.value, bound.given)
             if warm_start.start is not None and not all(map(state.closed, names)):
                 self._consider(warm_start.start)
             state.incumbent.follow(self._record)
@@ -130,7 +130,7 @@ class Search:
                 self._consider(outcome)
         with contained():
             self._add_up_open()
-        for name in names[len(state.held) :]:
+        for name in names[len(state.fixed) :]:
             state.report_known(name)
 
     def _first_plans(self) -> None:
@@ -155,16 +155,7 @@ class Search:
         return state.leaves_out() and state.filling.worthwhile
 
     def _search_tiers(self) -> None:
-        state, names = self.state, [t.name for t in self.valuation.tiers]
-        k = 0
-        while k < len(names[: self.options.tiers]):
-            if state.closed(names[k]):
-                state.settle(names[k])
-                k += 1
-            elif state.seconds_left <= 0 or state.interrupted:
-                return
-            else:
-                k = state.reopen(k + self._solve(names, k))
+        search_tiers(self.state, self._solve)
 
     def _use_the_rest(self) -> None:
         """Give the time that the tiers left unused to local search."""
@@ -225,7 +216,7 @@ class Search:
         found = self._domains.bounds(self.valuation.by_name(), until)
         for k, tier in enumerate(self.valuation.tiers):
             if tier.name in found:
-                state.incumbent.tell(tier.name, found[tier.name], costs[:k])
+                state.incumbent.add_bound(tier.name, found[tier.name], costs[:k])
 
     def _solve(self, names: Sequence[str], k: int) -> int:
         """Search the group of tiers that starts at the k-th; return how many are settled.

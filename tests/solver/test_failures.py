@@ -64,7 +64,7 @@ def test_an_invalid_candidate_is_refused_when_it_is_offered(lenient):
 
 
 def test_a_contradicted_bound_stays_fatal(lenient):
-    lenient.setattr(Search, "_construct", lambda search: search.state.incumbent.tell("fallback", 5))
+    lenient.setattr(Search, "_construct", lambda search: search.state.incumbent.add_bound("fallback", 5))
     with pytest.raises(BoundContradiction):
         ks.solve(INSTANCE)
 

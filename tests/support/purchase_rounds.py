@@ -16,7 +16,7 @@ from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.inputs.purchases import MILLION, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.capacity.provision.trial import Market, worth
+from kubestow.planners.capacity.provision.trial import Market, objective
 from kubestow.solver.options import SolveOptions
 from support.builders import cluster, group, node, pod
 from support.choices import Choices
@@ -167,10 +167,10 @@ def best_worth(round_):
     best = None
     for counts in purchases(round_, market.catalogue):
         price, nodes = round_.catalogue.price(counts), sum(counts)
-        if best is not None and best <= worth(market.most, price, nodes):
+        if best is not None and best <= objective(market.most, price, nodes):
             break
         snapshot = replace(market.stripped(counts).snapshot, limits=market.snapshot.limits)
         tiers = best_plan(build_cluster(snapshot)).tiers
         placed = tuple(tiers[f"scheduled[priority={level}]"][1] for level in market.levels)
-        best = min(filter(None, (best, worth(placed, price, nodes))))
+        best = min(filter(None, (best, objective(placed, price, nodes))))
     return best

@@ -142,7 +142,7 @@ def _plan(
     """Replay a plan and write it down."""
     at, offers = tried.at, ask.market.catalogue.offers
     cluster = at.round.cluster
-    told = rebalancing(at.round, tried.best, (), watch)
+    reported = rebalancing(at.round, tried.best, (), watch)
     end = outcome_of(at.problem, tried.best.moves)[1]
     free = free_nodes(cluster, at.round.mobility, end)
     standing = _standing(at.round.state, end)
@@ -174,10 +174,10 @@ def _plan(
         ),
         price=next(tier.value for tier in tried.value.tiers if tier.name == tiers.PRICE) / MILLION,
         tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in tried.tiers),
-        moves=told.moves,
-        bindings=told.bindings,
-        steps=told.steps,
-        batches=told.batches,
+        moves=reported.moves,
+        bindings=reported.bindings,
+        steps=reported.steps,
+        batches=reported.batches,
     )
 
 

@@ -79,7 +79,7 @@ def provision(
         Heuristic(expander=name, purchase=_purchase(market, trial))
         for name, trial in found.heuristics.items()
     )
-    told = tuple(_tiers(market, found))
+    reported = tuple(_tiers(market, found))
     as_good = [trial.price for trial in found.heuristics.values() if trial.placed >= best.placed]
     placed = best.plan.placed()
     unqueued = {item.pod for item in best.plan.unschedulable} - market.waiting.keys()
@@ -88,9 +88,9 @@ def provision(
     return Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / MILLION,
-        status="OPTIMAL" if all(tier.proven for tier in told) else "FEASIBLE",
+        status="OPTIMAL" if all(tier.proven for tier in reported) else "FEASIBLE",
         purchase=_purchase(market, best),
-        tiers=told,
+        tiers=reported,
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / MILLION if as_good else None,
         waiting=tuple(sorted(pod for pod in (*market.waiting, *gated, *unmapped) if pod not in placed)),

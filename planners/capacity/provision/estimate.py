@@ -132,7 +132,7 @@ class Estimator:
         problem, wanted = sample.problem, {*pods}
         number = [sum(problem.cluster.pods[i].key in wanted for i in cls.pods) for cls in problem.classes]
         takes = np.minimum(sample.takes(sample.nodes), np.array(number)[:, None])
-        room = np.maximum(np.asarray(problem.free_now[:, sample.nodes], dtype=float), 0)
+        capacity = np.maximum(np.asarray(problem.free_now[:, sample.nodes], dtype=float), 0)
         requests = np.array([cls.request for cls in problem.classes], dtype=float)
         ranked = []
         for k, offer in enumerate(offers):
@@ -140,7 +140,7 @@ class Estimator:
             asked = taken @ requests
             if not taken.any():
                 continue
-            shares = np.divide(asked, room[:, k], out=np.zeros(len(room)), where=room[:, k] > 0)
+            shares = np.divide(asked, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
             slots = taken.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
             nodes = max(1.0, np.ceil(max(slots, *shares)))
             wasted = 2 - shares[:2].sum() / nodes

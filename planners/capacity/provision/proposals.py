@@ -24,7 +24,7 @@ class Proposer(Protocol):
         ...
 
 
-class Answer(Protocol):
+class Bounded(Protocol):
     """The best result so far, with the bounds of its tiers by name."""
 
     bounds: dict[str, int]
@@ -33,7 +33,7 @@ class Answer(Protocol):
 
 def exhaust(
     master: Proposer,
-    found: Answer,
+    found: Bounded,
     best: Callable[[], Sequence[TierValue]],
     purchase: Callable[[], Counts],
     offer: Callable[[Counts], bool],

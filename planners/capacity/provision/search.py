@@ -21,7 +21,7 @@ from .packing import pack
 from .proposals import combined, exhaust, values
 from .sample import sample
 from .sums import Sums, kinds_of, without_dominated
-from .trial import worth
+from .trial import objective
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -113,7 +113,9 @@ class _Search:
             if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * self._until.remaining):
                 break
         self._until = self._until.reserving(self._trial_seconds / 2)  # for writing the answer
-        found = self._found = Found(min(orders.values(), key=lambda trial: trial.worth), heuristics=orders)
+        found = self._found = Found(
+            min(orders.values(), key=lambda trial: trial.objective), heuristics=orders
+        )
         try:
             self._improve(samples, self._most(samples))
         except BaseException as error:
@@ -152,7 +154,7 @@ class _Search:
         # Unused spare nodes count as empty spread domains, which can mislead local search.
         if (
             self._has_time()
-            and worth(market.most, market.catalogue.price(start), sum(start)) < found.best.worth
+            and objective(market.most, market.catalogue.price(start), sum(start)) < found.best.objective
         ):
             self._extend(self._offer(start), spares)
         if self._has_time():
@@ -192,7 +194,7 @@ class _Search:
         left = self._until.remaining
         seconds = min(_SHARE_OF_TRIAL * left + 2 * self._trial_seconds, left - self._trial_seconds / 2)
         trial = self._market.trial(counts, max(seconds, 1e-6), hint)
-        if trial.worth <= self._found.best.worth:
+        if trial.objective <= self._found.best.objective:
             self._found.best = trial
         self._stop_if(interrupted=False)
         return trial
@@ -215,7 +217,7 @@ class _Search:
         """Add nodes for the pods that a plan leaves pending, and drop its empty nodes, while that helps."""
         while trial.placed != self._market.most and self._has_time():
             before, trial = trial, self._pack(trial.counts, most, trial.plan.placed())
-            if trial.worth >= before.worth:
+            if trial.objective >= before.objective:
                 return
 
     def _most(self, samples: Sample) -> Counts:

@@ -69,7 +69,7 @@ class Kind:
 
     offers: list[int]
     price: int
-    room: Ints
+    capacity: Ints
     slots: int
     takes: Ints
     most: int
@@ -94,10 +94,10 @@ def kinds_of(sample: Sample, market: Market, most: Counts) -> list[Kind]:
     found: dict[Hashable, Kind] = {}
     takes = sample.takes(sample.nodes)
     for k, (node, n, offer) in enumerate(zip(sample.nodes, most, market.catalogue.offers, strict=True)):
-        room, slots = free[:, node], max(0, int(problem.slots_now[node]))
+        capacity, slots = free[:, node], max(0, int(problem.slots_now[node]))
         if n and takes[:, k].any():
-            key = (offer.price, tuple(room.tolist()), slots, takes[:, k].tobytes())
-            kind = found.setdefault(key, Kind([], offer.price, room, slots, takes[:, k], 0))
+            key = (offer.price, tuple(capacity.tolist()), slots, takes[:, k].tobytes())
+            kind = found.setdefault(key, Kind([], offer.price, capacity, slots, takes[:, k], 0))
             kind.most += n
             kind.offers.append(k)
     takes = sample.takes(sample.here)
@@ -105,9 +105,13 @@ def kinds_of(sample: Sample, market: Market, most: Counts) -> list[Kind]:
     if len(set(keys)) * len(takes) > _MOST_PAIRS:
         keys = node_pools(problem)[sample.here].tolist()
     for k, node in enumerate(sample.here):
-        room, slots = free[:, node], max(0, int(problem.most_slots[node]))
-        kind = found.setdefault(keys[k], Kind([], 0, 0 * room, 0, 0 * takes[:, k], 1))
-        kind.room, kind.slots, kind.takes = kind.room + room, kind.slots + slots, kind.takes + takes[:, k]
+        capacity, slots = free[:, node], max(0, int(problem.most_slots[node]))
+        kind = found.setdefault(keys[k], Kind([], 0, 0 * capacity, 0, 0 * takes[:, k], 1))
+        kind.capacity, kind.slots, kind.takes = (
+            kind.capacity + capacity,
+            kind.slots + slots,
+            kind.takes + takes[:, k],
+        )
         kind.existing.append(node)
     return list(found.values())
 
@@ -129,7 +133,7 @@ def without_dominated(kinds: Sequence[Kind], sizes: Ints) -> list[Kind]:
             and other.most >= sizes[other.takes > 0].sum()
             and other.slots >= kind.slots
             and bool((other.takes >= kind.takes).all())
-            and bool((other.room >= kind.room).all())
+            and bool((other.capacity >= kind.capacity).all())
             for other in kept
         )
         if not kind.offers or not any(better):
@@ -230,7 +234,7 @@ class Sums:
         bounded = [(c, cls) for c, cls in here if cls.index in self._bounded]
         columns = [*(self._on[c, k] for c, _ in bounded), x]
         uppers = [*(self._most(c, k) for c, _ in bounded), kind.most]
-        for r, free in enumerate(kind.room.tolist()):
+        for r, free in enumerate(kind.capacity.tolist()):
             asked = [self._demand[c][r] for c, _ in bounded]
             if any(asked):
                 add_at_most(self.model, [*asked, -int(free)], columns, uppers, 0, name=f"room[{k},{r}]")
@@ -279,14 +283,14 @@ class Sums:
             )
 
         def cheapest() -> Minimum | None:
-            held = [Row(cost(goal), -found.bounds[goal.name]) for goal in goals]
-            return program.minimise(cost(self.price), held, max(until, Deadline.after(_LP_SECONDS)))
+            fixed = [Row(cost(goal), -found.bounds[goal.name]) for goal in goals]
+            return program.minimise(cost(self.price), fixed, max(until, Deadline.after(_LP_SECONDS)))
 
         found.bounds = {goal.name: goal.high for goal in goals}
         if (least := cheapest()) is None or least.values is None:
             for k, goal in enumerate(goals):
-                held = [Row(cost(above), -found.bounds[above.name]) for above in goals[:k]]
-                if (most := program.minimise(cost(goal), held, until)) is not None:
+                fixed = [Row(cost(above), -found.bounds[above.name]) for above in goals[:k]]
+                if (most := program.minimise(cost(goal), fixed, until)) is not None:
                     found.bounds[goal.name] = min(goal.high, -most.bound)
             least = cheapest() if goals else None
         if least is not None:

@@ -41,7 +41,7 @@ Change = Callable[["Snapshot", "ChangeSet"], "Changed"]
 Counts = tuple[int, ...]
 """How many nodes are bought of each offer."""
 
-Worth = tuple[Counts, int, int]
+Objective = tuple[Counts, int, int]
 """Less is better: pods placed of each level, negative; millionths; nodes."""
 
 
@@ -64,12 +64,12 @@ class Trial:
     plan: Plan
 
     @property
-    def worth(self) -> Worth:
+    def objective(self) -> Objective:
         """The objective value."""
-        return worth(self.placed, self.price, sum(self.counts))
+        return objective(self.placed, self.price, sum(self.counts))
 
 
-def worth(placed: Iterable[int], price: int, nodes: int) -> Worth:
+def objective(placed: Iterable[int], price: int, nodes: int) -> Objective:
     """Return the key by which purchases are compared."""
     return tuple(-n for n in placed), price, nodes
 
@@ -223,7 +223,7 @@ class Market:
             proven=self._proven(plan),
             plan=plan,
         )
-        self.trials[counts] = min(found, before or found, key=lambda trial: trial.worth)
+        self.trials[counts] = min(found, before or found, key=lambda trial: trial.objective)
         return self.trials[counts]
 
     def _proven(self, plan: Plan) -> bool:

@@ -95,11 +95,11 @@ def _summed(
     sums, mobility = best.state.sums, capped.mobility
     assert mobility is not None
     solver = cp_solver(seconds / 2)
-    held = [(tiers.MOVES, most)]
+    fixed = [(tiers.MOVES, most)]
     plans: list[Sequence[Move]] = [(), *(_beginning(capped, outcome, most) for outcome in known)]
     if sums.free:
         until = Deadline.after(seconds)
-        plans.append(one_at_a_time(capped, tightest, until, only=sums.freest(until, held)))
+        plans.append(one_at_a_time(capped, tightest, until, only=sums.freest(until, fixed)))
     found = []
     for moves in plans:
         outcome, end = outcome_of(capped, moves)
@@ -108,7 +108,7 @@ def _summed(
             found.append((value.costs, value, outcome))
     _, value, plan = min(found, key=lambda item: item[0])
     first = value.tiers[0].name
-    bounds = sums.bound(first, held, solver), best.state.incumbent.bound(first, ())
+    bounds = sums.bound(first, fixed, solver), best.state.incumbent.bound(first, ())
     tight = [bound for bound in bounds if bound is not None]
     least = min if value.tiers[0].sense == "max" else max
     return _told(value, {first: least(tight)} if tight else {}, most, len(plan.victims)), plan

@@ -17,7 +17,7 @@ from .local_search import FreeingSearch
 from .state import MoveState
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ....encoders.problem import Problem
     from ....solver.options import ProgressCallback, SolveOptions
@@ -68,25 +68,16 @@ class MoveSearch:
         state = self.state
         for outcome in candidates:
             state.offer(outcome)
-        names = [t.name for t in state.incumbent.valuation.tiers]
-        k = 0
         try:
             for step in self._steps_without_model():
                 with contained():
                     step()
-            while k < len(names) and not state.interrupted:
-                if state.closed(names[k]):
-                    state.settle(names[k])
-                    k += 1
-                elif state.seconds_left <= 0 or state.too_large:
-                    break
-                else:
-                    k = state.reopen(k + self._solve(names, k))
+            phases.search_tiers(state, None if state.too_large else self._solve)
         except OutOfTime:
             state.end()
         except KeyboardInterrupt:
             state.interrupted = True
-        for name in names[k:]:
+        for name in list(state.incumbent.valuation.by_name())[len(state.fixed) :]:
             state.report_known(name)
 
     def _steps_without_model(self) -> Iterator[Callable[[], None]]:
@@ -137,16 +128,16 @@ class MoveSearch:
         for k, tier in enumerate(value.tiers):
             if value.costs[:k] in self._bounded:
                 continue
-            held = [(above.name, above.value) for above in value.tiers[:k]]
+            fixed = [(above.name, above.value) for above in value.tiers[:k]]
             solver = cp_solver(
                 min(max(_SUMS_SHARE * state.seconds_left, 1.0), _SUMS_LIMIT), seed=state.options.seed
             )
-            if (bound := state.sums.bound(tier.name, held, solver)) is not None:
+            if (bound := state.sums.bound(tier.name, fixed, solver)) is not None:
                 self._bounded.add(value.costs[:k])
-                state.incumbent.tell(tier.name, bound, value.costs[:k])
+                state.incumbent.add_bound(tier.name, bound, value.costs[:k])
                 state.report(tier.name, tier.value, bound)
 
-    def _solve(self, names: list[str], k: int) -> int:
+    def _solve(self, names: Sequence[str], k: int) -> int:
         """Search the tiers from the k-th on that go together; return how many are settled."""
         run = TierRun.of(self.state, names, k)
         return phases.settle(run, _LARGE if run.large else _SMALL)

@@ -70,8 +70,8 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, until: Dea
         soft = [scores[name] for name in SOFT_PLUGINS if name in scores] if isinstance(scores, dict) else []
         best = int(nodes[np.sum(soft, axis=0).argmax()])
         if best == current:
-            held = end.claims.allocations if end.claims else {}
-            end.place(pod, current, {key: item for key, item in allocations.items() if key not in held})
+            fixed = end.claims.allocations if end.claims else {}
+            end.place(pod, current, {key: item for key, item in allocations.items() if key not in fixed})
         else:
             apply_moves(cluster, end, [Bind(pod, best)])
             yield Bind(pod, best)

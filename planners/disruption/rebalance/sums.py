@@ -94,22 +94,22 @@ class MoveSums(Sums):
         elif self._mobility.goal == "pack":
             self._nodes_in_use()
 
-    def bound(self, name: str, held: Iterable[tuple[str, int]], solver: cp_model.CpSolver) -> int | None:
+    def bound(self, name: str, fixed: Iterable[tuple[str, int]], solver: cp_model.CpSolver) -> int | None:
         """See `Sums`."""
         if self._mobility.goal != "spread" or self._mobility.waiting:
-            held = list(held)
-            bound = super().bound(name, held, solver)
-            return self._linear_bound(name, held) if bound is None and name in self.goals else bound
+            fixed = list(fixed)
+            bound = super().bound(name, fixed, solver)
+            return self._linear_bound(name, fixed) if bound is None and name in self.goals else bound
         if name == "spread":
             return self._least_squares[-1]
         if name == tiers.MOVES:
-            wanted = dict(held)["spread"]
+            wanted = dict(fixed)["spread"]
             return next((m for m, least in enumerate(self._least_squares) if least <= wanted), None)
         return None
 
-    def _linear_bound(self, name: str, held: Iterable[tuple[str, int]]) -> int | None:
+    def _linear_bound(self, name: str, fixed: Iterable[tuple[str, int]]) -> int | None:
         goal, model = self.goals[name], self.model.clone()
-        self.hold(held, model)
+        self.hold(fixed, model)
         rows, sign = rows_of(model), 1 if goal.sense == "min" else -1
         cost = np.zeros_like(rows.low)
         cost[[v.index for v in goal.terms.variables]] = goal.terms.coefficients
@@ -121,17 +121,17 @@ class MoveSums(Sums):
         return least_squares(self._problem, self._mobility.limit)
 
     def freest(
-        self, deadline: Deadline, held: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
+        self, deadline: Deadline, fixed: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
     ) -> list[int]:
         """Return the nodes that the linear relaxation frees completely."""
-        return [node for node, value in self.relaxed(deadline, held, keep).items() if value >= 1]
+        return [node for node, value in self.relaxed(deadline, fixed, keep).items() if value >= 1]
 
     def relaxed(
-        self, deadline: Deadline, held: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
+        self, deadline: Deadline, fixed: Iterable[tuple[str, int]] = (), keep: Iterable[int] = ()
     ) -> dict[int, float]:
         """Solve the linear relaxation for the first tier and then the moves; return the values of `free`."""
         model = self._guide.clone()
-        self.hold(held, model)
+        self.hold(fixed, model)
         rows, goal = (
             rows_of(model),
             self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES],
@@ -233,15 +233,15 @@ class MoveSums(Sums):
                     self._row(self.model, inside, inside.astype(np.int64), int(needed))
 
     @cached_property
-    def room(self) -> Ints:
+    def capacity(self) -> Ints:
         """Each node's capacity for movable pods, by resource and then in slots; (R + 1, N)."""
         problem = self._problem
         free = np.vstack((problem.free_now, problem.slots_now[np.newaxis])).astype(object)
-        room: Ints = np.maximum(free, 0)
+        capacity: Ints = np.maximum(free, 0)
         for v in problem.victims:
-            room[:-1, v.node] += v.usage * v.size
-            room[-1, v.node] += v.size
-        return room
+            capacity[:-1, v.node] += v.usage * v.size
+            capacity[-1, v.node] += v.size
+        return capacity
 
     @cached_property
     def _guide(self) -> cp_model.CpModel:
@@ -274,32 +274,32 @@ class MoveSums(Sums):
 
     def _add_sets(self, model: cp_model.CpModel, loads: Iterable[tuple[Bools, Ints]]) -> None:
         """Add the capacity rows of all nodes, and of the node sets to which most pods are confined."""
-        totals = {b"\x01" * len(self._copies): np.zeros(len(self.room), dtype=object)}
+        totals = {b"\x01" * len(self._copies): np.zeros(len(self.capacity), dtype=object)}
         for inside, load in loads:
             totals[inside.tobytes()] = totals.get(inside.tobytes(), 0) + load
         masks = np.array([np.frombuffer(key, dtype=np.bool_) for key in totals])
         amounts = np.array(list(totals.values()))
         for inside in (masks[0], *masks[1:][np.argsort(-amounts[1:, -1], kind="stable")[:_MOST_SETS]]):
-            for room, taken in zip(
-                self.room, amounts[~(masks & ~inside).any(axis=1)].sum(axis=0), strict=True
+            for capacity, taken in zip(
+                self.capacity, amounts[~(masks & ~inside).any(axis=1)].sum(axis=0), strict=True
             ):
-                self._row(model, inside, room, taken)
+                self._row(model, inside, capacity, taken)
 
     def _least(self, cls: PodClass, usage: Ints) -> Ints:
         """The least usage of one pod, whether it stays or moves; (R + 1,)."""
-        held = cls.index in self._asking
-        asked = cls.request if held else np.zeros_like(cls.request)
+        fixed = cls.index in self._asking
+        asked = cls.request if fixed else np.zeros_like(cls.request)
         if cls.served:
             asked = asked.copy()
             asked[list(cls.served)] = 0
-        return np.append(np.minimum(asked, usage).astype(object), int(held))
+        return np.append(np.minimum(asked, usage).astype(object), int(fixed))
 
-    def _row(self, model: cp_model.CpModel, inside: Bools, room: Ints, taken: int) -> None:
+    def _row(self, model: cp_model.CpModel, inside: Bools, capacity: Ints, taken: int) -> None:
         """Add one resource's row: the nodes that are not freed must hold all remaining usage."""
-        nodes = [n for n in np.flatnonzero(inside & (room > 0)).tolist() if n in self.free]
-        spare = int(room[inside] @ self._copies[inside]) - int(taken)
+        nodes = [n for n in np.flatnonzero(inside & (capacity > 0)).tolist() if n in self.free]
+        spare = int(capacity[inside] @ self._copies[inside]) - int(taken)
         variables = [self.free[n] for n in nodes]
-        add_at_most(model, [int(room[n]) for n in nodes], variables, self._copies[nodes].tolist(), spare)
+        add_at_most(model, [int(capacity[n]) for n in nodes], variables, self._copies[nodes].tolist(), spare)
 
     # -- admitted pods --
 
@@ -310,8 +310,8 @@ class MoveSums(Sums):
             most = min(waiting(problem, cls), int(cls.limit.sum()))
             if most > 0:
                 admitted[cls.index] = self.model.new_int_var(0, most, f"A[{cls.index}]"), most
-        room = np.maximum(np.vstack((problem.free_now, problem.slots_now[np.newaxis])), 0)
-        total = room.astype(object).sum(axis=1)
+        capacity = np.maximum(np.vstack((problem.free_now, problem.slots_now[np.newaxis])), 0)
+        total = capacity.astype(object).sum(axis=1)
         for index, victims in leavers_of(problem).items():
             for v in victims:
                 whole = np.append(v.usage.astype(object), 1)

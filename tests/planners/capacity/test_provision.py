@@ -172,10 +172,10 @@ def held(seed):
             searched(round_)
         return
     found, market = searched(round_)
-    assert found.best.worth == best
+    assert found.best.objective == best
     assert list(found.bounds.values()) == [*found.best.placed, found.best.price, sum(found.best.counts)]
     replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
-    assert all(trial.worth >= found.best.worth for trial in found.heuristics.values())
+    assert all(trial.objective >= found.best.objective for trial in found.heuristics.values())
 
 
 # of 600 seeds, some of each kind: gangs, devices, minDomains, daemons that others count, prices that bind
@@ -211,10 +211,10 @@ def test_a_round_that_is_too_large_for_one_model_is_bought_by_sums(seed, monkeyp
             searched(round_)
         return
     found, market = searched(round_)
-    assert found.best.worth >= best
+    assert found.best.objective >= best
     assert no_bound_beyond(found.bounds, market, best)
     assert all(trial.plan.scheduler == "greedy" for trial in found.heuristics.values())
-    assert all(trial.worth >= found.best.worth for trial in market.trials.values())
+    assert all(trial.objective >= found.best.objective for trial in market.trials.values())
     replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
 
 

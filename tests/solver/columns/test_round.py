@@ -122,7 +122,7 @@ def test_running_pods_that_may_be_evicted(evictable, devices, cpu):
     running = [on_shelf("r", "a", "g0", "700", cpu="1"), [pod("plain").req(cpu="1").on("a")]]
     found = counted(SHELF, sharing("p", "500", priority=9), *running, evictable=evictable)
     [kind] = found.types
-    assert (kind.devices, kind.room[0], found.loose) == (devices, cpu, False)
+    assert (kind.devices, kind.capacity[0], found.loose) == (devices, cpu, False)
 
 
 def test_pods_that_nobody_evicts_stay_in_both_rounds():

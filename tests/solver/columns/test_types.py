@@ -116,7 +116,7 @@ def test_nodes_that_alone_have_what_is_short_cost_most():
     small = [pod(f"s{k}").req(cpu="1") for k in range(3)]
     round_, relaxed = relaxation(*nodes, *large, *small)
     spare = relaxed.spare(np.ones(len(round_.classes), dtype=np.int64), 10.0)
-    cost = {int(kind.room[0]): spare.worth.nodes[t] for t, kind in enumerate(round_.types)}
+    cost = {int(kind.capacity[0]): spare.profit.nodes[t] for t, kind in enumerate(round_.types)}
     assert cost[8000] > cost[2000] == 0
     assert spare.pods.sum() == pytest.approx(5)
 

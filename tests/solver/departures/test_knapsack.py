@@ -23,12 +23,12 @@ def test_it_equals_all_choices(classes, units):
             for often in choices
             if sum(n * each for n, each in zip(often, need, strict=True)) <= room
         )
-        assert sack.worth[room] == best
+        assert sack.profit[room] == best
     rooms = np.arange(units + 1)
     pods = sack.pods(rooms)
     assert (pods @ np.array(need, dtype=int).reshape(-1) <= rooms).all()
     assert (pods <= np.array(most, dtype=int).reshape(-1)).all()
-    assert (pods @ np.array(prices, dtype=int).reshape(-1) == sack.worth).all()
+    assert (pods @ np.array(prices, dtype=int).reshape(-1) == sack.profit).all()
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -39,5 +39,5 @@ def test_two_resources_agree_with_enumeration(seed):
     capacities = np.array(list(np.ndindex(8, 7)))
     for capacity, pods in zip(capacities, sack.pods(capacities.T), strict=True):
         best = (loads @ prices)[(loads @ need.T <= capacity).all(axis=1)].max()
-        assert sack.worth[tuple(capacity)] == pods @ prices == best
+        assert sack.profit[tuple(capacity)] == pods @ prices == best
         assert (need @ pods <= capacity).all()

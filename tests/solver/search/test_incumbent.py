@@ -48,7 +48,7 @@ class TestOnePlaceForBoth:
 
     def test_what_breaks_a_guard_is_no_plan(self):
         known = incumbent(3, 1, 0)
-        known.tell("placed", 3)
+        known.add_bound("placed", 3)
         known.offer(Outcome(), valuation(4, 0, 0, guarded=False))
         assert known.valuation == valuation(3, 1, 0)
 
@@ -56,15 +56,15 @@ class TestOnePlaceForBoth:
         known = incumbent(3, 1, 0)
         assert known.bounds() == {}
         for bound in (7, 5, 6):
-            known.tell("placed", bound)
+            known.add_bound("placed", bound)
         for bound in (-2, 0, -1):
-            known.tell("evicted", bound, (-3,))
+            known.add_bound("evicted", bound, (-3,))
         assert known.bounds() == {"placed": 5, "evicted": 0}
 
     def test_a_bound_given_what_the_best_plan_does_not_keep_says_nothing_about_it(self):
         known = incumbent(3, 1, 2)
-        known.tell("used", 0)
-        known.tell("used", 2, (-3, 1))
+        known.add_bound("used", 0)
+        known.add_bound("used", 2, (-3, 1))
         assert known.bound("used") == 2
         known.offer(Outcome(), valuation(4, 5, 1))
         assert known.bound("used") == 0
@@ -80,14 +80,14 @@ class TestOnePlaceForBoth:
     def test_a_bound_that_the_best_plan_disproves(self, name, bound, given):
         known = incumbent(3, 1, 0)
         with pytest.raises(BoundContradiction, match=f"{name}: the plan attains .*, the bound is {bound}"):
-            known.tell(name, bound, given)
+            known.add_bound(name, bound, given)
 
     def test_a_bound_of_every_plan_that_a_worse_plan_disproves(self):
         known = incumbent(3, 1, 5)
         known.offer(Outcome(), valuation(2, 0, 1))
-        known.tell("used", 3, (-3, 1))
+        known.add_bound("used", 3, (-3, 1))
         with pytest.raises(BoundContradiction, match="used: the plan attains 1, the bound is 2"):
-            known.tell("used", 2)
+            known.add_bound("used", 2)
 
     @pytest.mark.parametrize(
         "values",
@@ -98,8 +98,8 @@ class TestOnePlaceForBoth:
     )
     def test_a_plan_that_disproves_a_bound(self, values):
         known = incumbent(3, 3, 3)
-        known.tell("placed", 4)
-        known.tell("used", 2, (-3, 3))
+        known.add_bound("placed", 4)
+        known.add_bound("used", 2, (-3, 3))
         with pytest.raises(BoundContradiction) as caught:
             known.offer(Outcome(), valuation(*values))
         assert caught.value.dump["tiers"] == {"placed": 3, "evicted": 3, "used": 3}
@@ -107,7 +107,7 @@ class TestOnePlaceForBoth:
 
     def test_a_plan_of_which_the_bound_does_not_speak(self):
         known = incumbent(3, 3, 3)
-        known.tell("used", 2, (-3, 3))
+        known.add_bound("used", 2, (-3, 3))
         known.offer(Outcome(), valuation(2, 0, 0))
         assert known.bound("used") == 2
 

@@ -82,7 +82,7 @@ def test_what_a_phase_leaves(phase, told, changes, left, large):
     run = run_of(large, **changes)
     assert left_by(run) == BEFORE
     if told is not None:
-        run.state.tell(run.name, told)
+        run.state.add_bound(run.name, told)
     phase(run)
     assert left_by(run) == left
     assert run.open() == (left[0] != left[1])

@@ -113,7 +113,7 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     for tier in best.valuation.tiers:
         bound = sums.bound(tier.name, held, cp_model.CpSolver())
         if bound is not None:
-            best.tell(tier.name, bound, best.valuation.costs[: len(held)])  # raises if it is crossed
+            best.add_bound(tier.name, bound, best.valuation.costs[: len(held)])  # raises if it is crossed
             told.append(tier.name)
         held.append((tier.name, tier.value))
     assert told
