@@ -311,3 +311,10 @@ class State:
         other.version = next(_versions)
         other.nominations_version = self.nominations_version
         return other
+
+    def without_nominations(self) -> "State":
+        """Return a copy without nominations."""
+        other = self.copy()
+        for i in self.nominated:
+            other.withdraw(i)
+        return other

@@ -121,6 +121,12 @@ def test_a_copy_is_independent():
     assert state.nominated == {}
 
 
+def test_a_copy_without_nominations_leaves_the_original_alone():
+    members = build_cluster(cluster(node("n"), pod("p").nominated("n")))
+    state = State.initial(members, nominations=True)
+    assert (state.without_nominations().nominated, state.nominated) == ({}, {members.pending[0]: 0})
+
+
 def test_versions_tell_states_apart():
     members = build_cluster(cluster(node("a"), pod("v").on("a"), pod("p")))
     state = State.initial(members)
