@@ -258,6 +258,7 @@ RENAMED: Final[dict[str, str]] = {
     "api.rounds:simulate": "api.simulations:simulate",
     "encoders:Encoder": "Family",
     "framework.plugins:DEFAULT_PLUGINS": "framework.legacy:DEFAULT_PLUGINS",
+    "framework.plugins:PluginEntry": "framework.legacy:DefaultPlugin",
     "framework.workload.forms:Current": "framework.workload.v1_37:V1_37",
     "framework.workload.forms:form_for": "framework.workload.choice:variant_for",
     "encoders.dra.problem:Kind": "DeviceKind",

@@ -50,8 +50,10 @@ def test_aliases_load_nothing_until_they_are_used():
 
 def test_names_from_earlier_all_lists_keep_their_meaning():
     from kubestow.encoders import ENCODERS, Encoder
-    from kubestow.framework.plugins import DEFAULT_PLUGINS, FACTORIES
+    from kubestow.framework.plugins import DEFAULT_PLUGINS, FACTORIES, PluginEntry
 
     assert all(isinstance(encoder, Encoder) for encoder in ENCODERS)
     assert DEFAULT_PLUGINS[0] == ("SchedulingGates", None, 0)
+    assert DEFAULT_PLUGINS[0] == PluginEntry(name="SchedulingGates", factory=None, weight=0)
+    assert all(isinstance(entry, PluginEntry) for entry in DEFAULT_PLUGINS)
     assert ("TaintToleration", FACTORIES["TaintToleration"], 3) in DEFAULT_PLUGINS

@@ -7,8 +7,9 @@ has a factory for each one that filters or scores.
 from collections.abc import Mapping
 from typing import Final
 
+from ..vocabulary import registry
 from ..vocabulary.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
-from ..vocabulary.registry import PluginEntry, RegistryError, agree, by_name
+from ..vocabulary.registry import RegistryError, agree, by_name
 from .base import FilterPlugin, LocalFilter, Plugin, Scope, ScorePlugin, StaticFilter
 from .dynamic_resources import DynamicResources
 from .image_locality import ImageLocality
@@ -63,7 +64,9 @@ FACTORIES: Final[dict[str, type[Plugin]]] = by_name(
 """The plugin class of each entry that filters or scores."""
 
 
-def check_factories(plugins: Mapping[str, PluginEntry], factories: Mapping[str, type[Plugin]]) -> None:
+def check_factories(
+    plugins: Mapping[str, registry.PluginEntry], factories: Mapping[str, type[Plugin]]
+) -> None:
     """Check that each filter or score plugin has a factory that matches its extension points.
 
     Raises
