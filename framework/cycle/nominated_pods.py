@@ -95,10 +95,12 @@ class NominatedPods:
     """
 
     __slots__ = (
-        "_at", "_beside", "_cycle", "_expected", "_fit", "_matters", "_place", "_pods", "alone", "mixed",
+        "_at", "_beside", "_cycle", "_expected", "_fit", "_i", "_matters", "_place", "_pods",
+        "alone", "mixed",
     )  # fmt: skip
 
     def __init__(self, state: "State", i: int, cycle: "CycleState", matters: Mattering | None) -> None:
+        self._i = i  # `cycle.pod` may be another pod of the class
         self._cycle = cycle
         self._matters = matters
         self._expected = state.nominations.expected(i)
@@ -151,7 +153,7 @@ class NominatedPods:
         failed = inside & (judged.by != PASSED)
         by[self.mixed[failed]] = judged.by[failed]
         verdicts[self.mixed[failed]] = judged.verdicts[failed]
-        self._beside = state.nominations.beside_now(self._cycle.pod, self.mixed[failed].tolist())
+        self._beside = state.nominations.beside_now(self._i, self.mixed[failed].tolist())
         return _NONE
 
     def judge_mixed(self, state: "State") -> Judged | None:

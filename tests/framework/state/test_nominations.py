@@ -235,3 +235,13 @@ def test_what_is_told(text, reasons):
     agree(state, i)
     result = framework_for(members, i).filter_all(state, i, nominated=True)
     assert result.status(0).reasons == reasons
+
+
+def test_a_reason_counts_the_nomination_of_an_equal_pod_that_was_filtered_before():
+    twins = pod("p").req(cpu="2").label(app="x").spread("hostname").times(2)
+    members = build_cluster(cluster(node("n", cpu="3"), twins))
+    state, (first, second) = State.initial(members), members.pending
+    framework = framework_for(members, first)
+    state.nominate(first, 0)
+    assert framework.filter_all(state, first, nominated=True).status(0).ok
+    assert framework.filter_all(state, second, nominated=True).status(0).reasons == ("Insufficient cpu",)
