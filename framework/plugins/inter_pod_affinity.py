@@ -9,7 +9,7 @@ Three counts decide, each by domain of a topology key:
 Source: kube-scheduler 1.34.1 plugins/interpodaffinity (filtering.go, scoring.go).
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar, Final, cast
 
@@ -25,7 +25,7 @@ from ..vocabulary import names
 from ..vocabulary.arrays import Bools, Ints
 from ..vocabulary.domains import Domains
 from ..vocabulary.status import Code
-from .base import MAX_NODE_SCORE, FilterPlugin, ScorePlugin, Verdicts
+from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -145,24 +145,17 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         )
 
     def filter_all(self, data: _Counts, state: "State", i: int) -> Verdicts:
-        """Judge every node: the pod's affinity, its anti-affinity, then the others' anti-affinity."""
-        rules = data.rules
-        n_nodes = self.cluster.n_nodes
-        existing = np.zeros(n_nodes, dtype=np.bool_)
-        for rule, counts in zip(rules.existing, data.existing, strict=True):
-            existing |= rule.domains.to_nodes(counts > 0, missing=False)
-        apart = np.zeros(n_nodes, dtype=np.bool_)
-        for rule, counts in zip(rules.apart, data.apart, strict=True):
-            apart |= rule.domains.to_nodes(counts > 0, missing=False)
-        keyed = np.ones(n_nodes, dtype=np.bool_)
-        beside = np.full(n_nodes, not (data.found == 0 and rules.self_match))
-        for domains, counts in zip(rules.keys, data.together, strict=True):
-            keyed &= domains.present
-            beside &= domains.to_nodes(counts > 0, missing=False)
-        first = data.found == 0 and rules.self_match
-        alone = ~(keyed & (beside | first))
-        verdicts = np.select([alone, apart, existing], [_AFFINITY, _ANTI_AFFINITY, _EXISTING], 0)
-        return verdicts.astype(np.uint8)
+        """Judge every node."""
+        return _judge(data, slice(None), self.cluster.n_nodes, lambda _: 0)
+
+    def judge_after(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+        """Judge some nodes after the change."""
+        units = self.cluster.unit_of[pods]
+
+        def added(rule: _Rule) -> Ints:
+            return np.bincount(at, weights=by * rule.weights[units], minlength=len(nodes)).astype(np.int64)
+
+        return _judge(data, nodes, len(nodes), added)
 
     def fork(self, data: _Counts, state: "State", i: int, n: int) -> _Fork:
         """Return the node with no change yet."""
@@ -304,6 +297,28 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
             return np.zeros_like(scores)
         shares = (scores - lowest).astype(np.float64) / float(highest - lowest)
         return (float(MAX_NODE_SCORE) * shares).astype(np.int64)
+
+
+def _judge(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints | int]) -> Verdicts:
+    """Judge `size` nodes, given how much each adds to the count of a rule.
+
+    The pod's affinity takes precedence over its anti-affinity, and that over the others' anti-affinity.
+    """
+    rules = data.rules
+    verdicts: Verdicts = np.zeros(size, dtype=np.uint8)
+    for verdict, repelling, counted in (
+        (_EXISTING, rules.existing, data.existing),
+        (_ANTI_AFFINITY, rules.apart, data.apart),
+    ):
+        for rule, counts in zip(repelling, counted, strict=True):
+            there = rule.domains.to_nodes(counts)[nodes] + added(rule)
+            verdicts[rule.domains.present[nodes] & (there > 0)] = verdict
+    more = 0 if rules.together is None else added(rules.together)
+    first = (data.found + more * len(rules.keys) == 0) & rules.self_match
+    for domains, counts in zip(rules.keys, data.together, strict=True):
+        beside = domains.to_nodes(counts)[nodes] + more > 0
+        verdicts[~(domains.present[nodes] & (beside | first))] = _AFFINITY
+    return verdicts
 
 
 def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_Wish]:

@@ -81,6 +81,12 @@ class NodePorts(LocalFilter):
         """Say which pods hold one of the ports."""
         return data.matcher.weights[self.cluster.unit_of] > 0
 
+    def judge_after(self, data: _Wanted, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+        """Judge some nodes after the change."""
+        taken = data.taken[nodes]
+        np.add.at(taken, at, by * data.matcher.weights[self.cluster.unit_of[pods]])
+        return (taken > 0).astype(np.uint8)
+
     def add(self, fork: _Fork, j: int) -> None:
         """Count pod j."""
         fork.taken += int(fork.matcher.weights[self.cluster.pods[j].unit])
