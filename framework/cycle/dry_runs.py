@@ -1,8 +1,8 @@
-"""Vectorised preemption dry runs for nodes on which only capacity matters.
+"""Vectorised preemption dry runs for nodes on which reprieving is arithmetic.
 
-A node is *plain* for a preemptor if no potential victim affects a filter other than NodeResourcesFit, is
-guarded or protected, or has two budgets. The other filters are then constant, with and without nominated
-pods, and reprieving is arithmetic: rank by rank, each node reprieves its next pod if the preemptor still
+A node is *plain* for a preemptor if at most one potential victim affects a filter other than
+NodeResourcesFit, and none is guarded or protected or has two budgets. If the other filters reject the
+preemptor beside that one pod, it is a *forced* victim. Every other pod is reprieved if the preemptor still
 fits. The result equals that of `preemption.dry_run`, which handles all other nodes except *hopeless* ones:
 those that reject the pod even without any potential victim.
 """
@@ -13,9 +13,10 @@ import numpy as np
 
 from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
 from ..vocabulary.arrays import Bools, Ints
-from .candidate_cost import Candidate, CandidateCost
-from .quick_rejection import hopeless
-from .room_runs import Attempt, leaving_from, victims_on
+from .candidate_cost import CandidateCost
+from .importance import importance_of
+from .quick_rejection import hopeless, located
+from .room_runs import Attempt
 from .whole_groups import nodes_with_whole_groups
 
 if TYPE_CHECKING:
@@ -53,7 +54,7 @@ class DryRuns:
         How many of a candidate's victims break a budget.
     """
 
-    __slots__ = ("_attempt", "_nodes", "_runs", "helps", "judged", "violations")
+    __slots__ = ("_nodes", "_runs", "helps", "judged", "violations")
 
     def __init__(
         self,
@@ -71,53 +72,24 @@ class DryRuns:
         wanted = _wanted(result)
         if wanted is None:
             return
-        self._attempt = Attempt(state, i, ledger, wanted, framework.matters(result.cycle))
-        self._runs = framework.room_runs.of(self._attempt)
-        self._runs.learn(self._attempt, nodes)
-        plain, fits = self._runs.plain[nodes], self._runs.fits[nodes]
-        whole = nodes_with_whole_groups(framework.cluster, state)
-        if whole is not None:
-            plain &= ~whole[nodes]
-        fits[plain] &= _others_pass(result, state, i, nodes[plain])
-        fits &= ~self._hopeless(result, fits, plain)
-        evicts = self._runs.evicts[nodes]
+        failed, special, forced = _by_other_filters(framework, state, i, result, nodes)
+        self.judged = failed
+        if failed.all():
+            return
+        attempt = Attempt(state, i, ledger, wanted)
+        runs = self._runs = framework.room_runs.of(attempt, forcing=bool((forced >= 0).any()))
+        runs.learn(attempt, nodes[~failed], forced[~failed])
+        fits = runs.fits[nodes] & ~failed
+        self.helps = fits & runs.evicts[nodes] & ~special
         # A pod that fits without a victim was rejected for no reason: the dry run of one node reports that.
-        self.judged = np.where(plain, ~fits | evicts, ~fits)
-        self.helps = plain & fits & evicts
-        self.violations = np.where(self.helps, self._runs.costs[0, nodes], 0)
-
-    def _hopeless(self, result: "FilterResult", fits: Bools, plain: Bools) -> Bools:
-        """Return which nodes reject the preemptor although they have enough capacity; bool[K]."""
-        state, i, ledger, _, matters = self._attempt
-        rejected = np.zeros(len(self._nodes), dtype=np.bool_)
-        special = fits & ~plain
-        if special.any():
-            nodes = self._nodes[special]
-            leaving = leaving_from(state, i, ledger, nodes)
-            no = np.zeros(len(nodes), dtype=np.bool_)
-            rejected[special] = hopeless(result, state, i, nodes, matters, leaving.pods, leaving.at, no)
-        if matters is not None and state.nominated:
-            _, named = state.nominations.among(i, matters.pods)
-            mixed = fits & plain & np.isin(self._nodes, named)
-            if mixed.any():  # of the pods that leave none matters
-                nodes, yes = self._nodes[mixed], np.ones(int(mixed.sum()), dtype=np.bool_)
-                rejected[mixed] = hopeless(result, state, i, nodes, matters, _NONE, _NONE, yes)
-        return rejected
+        self.judged = ~fits | self.helps
+        self.violations = runs.costs[0, nodes] * self.helps
 
     def least(self, places: Ints) -> tuple[CandidateCost, int]:
         """Return the least cost among some places that help (at least one), and which place it is."""
-        nodes = self._nodes[places]
-        for costs in self._runs.costs:
-            if len(nodes) > 1:
-                least = costs[nodes]
-                kept = least == least.min()
-                nodes, places = nodes[kept], places[kept]
-        return CandidateCost(*self._runs.costs[:, nodes[0]].tolist()), int(places[0])
-
-    def candidate(self, place: int) -> Candidate:
-        """Return the candidate at a place that helps."""
-        n = int(self._nodes[place])
-        return Candidate(n, victims_on(self._attempt, n), int(self.violations[place]))
+        costs = self._runs.costs[:, self._nodes[places]]
+        best = np.lexsort(costs[::-1])[0]
+        return CandidateCost(*costs[:, best].tolist()), int(places[best])
 
 
 def _wanted(result: "FilterResult") -> Wanted | None:
@@ -133,10 +105,35 @@ def _wanted(result: "FilterResult") -> Wanted | None:
     return None
 
 
-def _others_pass(result: "FilterResult", state: "State", i: int, nodes: Ints) -> Bools:
-    """Return which nodes pass all filters but NodeResourcesFit; bool[K]."""
-    passed = np.ones(len(nodes), dtype=np.bool_)
-    for plugin, data in result.cycle.entries:
-        if not isinstance(plugin, NodeResourcesFit):
-            passed &= plugin.filter_all(data, state, i)[nodes] == 0
-    return passed
+def _by_other_filters(
+    framework: "Framework", state: "State", i: int, result: "FilterResult", nodes: Ints
+) -> tuple[Bools, Bools, Ints]:
+    """Judge some nodes by all filters but NodeResourcesFit.
+
+    Returns
+    -------
+    failed : bool[K]
+        The hopeless nodes.
+    special : bool[K]
+        The nodes that are not plain because of these filters or because of whole groups.
+    forced : int64[K]
+        The forced victim of each node, -1 for none.
+    """
+    cluster, matters = framework.cluster, framework.matters(result.cycle)
+    pods = at = _NONE
+    if matters is not None:
+        lower = matters.pods[importance_of(cluster).priorities[matters.pods] < cluster.pods[i].priority]
+        pods, at = located(lower, state.node_of[lower].astype(np.int64), nodes)
+    failed, exact = hopeless(result, state, i, nodes, matters, pods, at)
+    crowd = np.bincount(at, minlength=len(nodes))
+    special = crowd > (1 if exact else 0)
+    whole = nodes_with_whole_groups(cluster, state)
+    if whole is not None:
+        special |= whole[nodes]
+        failed &= ~whole[nodes] | (crowd == 0)  # a pod that satisfies an affinity may stay with its group
+    forced = np.full(len(nodes), -1, dtype=np.int64)
+    single = ~(failed | special)[at]
+    if single.any():
+        single &= hopeless(result, state, i, nodes, matters, _NONE, _NONE)[0][at]
+        forced[at[single]] = pods[single]
+    return failed, special, forced

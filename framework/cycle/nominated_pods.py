@@ -33,14 +33,12 @@ class Mattering(NamedTuple):
 
     Attributes
     ----------
-    mask : bool[P]
     pods : int64[K]
-        The same by number, ascending.
+        Ascending.
     filters : frozenset of str
         The filters to which some pods matter.
     """
 
-    mask: Bools
     pods: Ints
     filters: frozenset[str]
 
@@ -55,7 +53,7 @@ class Mattering(NamedTuple):
         if not masks:
             return None
         either = np.logical_or.reduce(list(masks.values()))
-        return cls(either, np.flatnonzero(either), frozenset(masks))
+        return cls(np.flatnonzero(either), frozenset(masks))
 
 
 class Judged(NamedTuple):
@@ -106,8 +104,9 @@ class NominatedPods:
         self._expected = state.nominations.expected(i)
         self._beside: Callable[[int], Beside] | None = None
         self.alone: Bools = self._expected.count > 0
-        self._pods, nodes = state.nominations.among(i, _NONE if matters is None else matters.pods)
-        self.mixed, self._at = np.unique(nodes, return_inverse=True)
+        self._pods, nodes = (_NONE, _NONE) if matters is None else state.nominations.among(i, matters.pods)
+        self.mixed: Ints = np.bincount(nodes).nonzero()[0]
+        self._at: Ints = self.mixed.searchsorted(nodes)
         self.alone[self.mixed] = False
         self._place = len(cycle.entries)
         self._fit: tuple[NodeResourcesFit, Wanted] | None = None

@@ -142,7 +142,7 @@ def preempt(
         cluster.n_nodes * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
     )
     size = wanted + wanted // 4  # nodes at once: often enough, and not many more than that
-    best: tuple[CandidateCost, Candidate | tuple[DryRuns, int]] | None = None
+    best: tuple[CandidateCost, Candidate | int] | None = None
     found, clean = 0, False
     for start in range(0, len(potential), size):
         nodes = potential[start : start + size]
@@ -165,17 +165,15 @@ def preempt(
         if mine.size:
             cost, place = together.least(mine)
             if best is None or cost < best[0]:
-                best = cost, (together, place)
+                best = cost, int(nodes[place])
         if end is not None:
             break
         judged[nodes[together.judged & ~together.helps]] = True
         found += int(helps.sum())
         clean |= bool((broken[helps] == 0).any())
     if best is not None:
-        _, chosen = best
-        if not isinstance(chosen, Candidate):
-            together, place = chosen
-            chosen = together.candidate(place)
+        chosen = retry(best[1]) if isinstance(best[1], int) else best[1]
+        assert isinstance(chosen, Candidate)  # dry runs on many nodes at once agree with those on one
         if ledger.within_limits(chosen.victims):
             outcome.best = chosen
         else:
@@ -194,6 +192,8 @@ def _enough(helps: Bools, broken: Ints, found: int, *, clean: bool, wanted: int)
     found : int
         How many candidates there are already; `clean` says whether one of them is without violations.
     """
+    if found + len(helps) < wanted:
+        return None
     done = clean | np.logical_or.accumulate(helps & (broken == 0))
     done &= found + np.cumsum(helps) >= wanted
     return int(done.argmax()) + 1 if done.any() else None

@@ -4,11 +4,11 @@ Such a node rejects the preemptor, with or without nominated pods, even after al
 removed. Its dry run would end before any reprieve.
 """
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ..plugins.node_resources_fit import NodeResourcesFit
 from ..vocabulary.arrays import Bools, Ints
 
 if TYPE_CHECKING:
@@ -28,9 +28,8 @@ def hopeless(
     matters: "Mattering | None",
     pods: Ints,
     at: Ints,
-    plain: Bools,
-) -> Bools:
-    """Return where a filter rejects pod i even after all pods that can leave have left.
+) -> tuple[Bools, bool]:
+    """Return where a filter other than NodeResourcesFit rejects pod i even after some pods have left.
 
     Parameters
     ----------
@@ -45,14 +44,12 @@ def hopeless(
         The pods that matter to other filters than NodeResourcesFit.
     pods, at : int64[M]
         The pods that leave, and the place of each one's node among the nodes.
-    plain : bool[K]
-        The nodes on which the departing pods affect no filter except NodeResourcesFit.
 
     Returns
     -------
-    bool[K]
-        Not every such node, but every plain one that a filter other than NodeResourcesFit rejects with its
-        nominated pods present.
+    failed : bool[K]
+    exact : bool
+        Whether the other nodes pass. If not, that is known only of those that no pod leaves.
     """
     changes = [(pods, at, np.full(len(pods), -1, dtype=np.int64))]
     coming, where = _coming(state, i, nodes, matters)
@@ -60,28 +57,28 @@ def hopeless(
         joined = (pods, coming), (at, where), (changes[0][2], np.ones(len(coming), dtype=np.int64))
         both, places, by = (np.concatenate(two) for two in joined)
         changes.append((both, places, by))
-    failed = np.zeros(len(nodes), dtype=np.bool_)
-    others: list[tuple[FilterPlugin, Any]] = []
+    affected = matters.filters if matters is not None and (pods.size or coming.size) else frozenset()
+    failed, exact = np.zeros(len(nodes), dtype=np.bool_), True
     for plugin, data in result.cycle.entries:
-        found = [plugin.judge_after(data, nodes, *change) for change in changes]
+        if plugin.name not in affected:
+            if not isinstance(plugin, NodeResourcesFit):
+                failed |= ~plugin.passing(data, state, i)[nodes]
+            continue
+        found = [v for change in changes if (v := plugin.judge_after(data, nodes, *change)) is not None]
         for verdicts in found:
-            if verdicts is not None:
-                failed |= verdicts != 0
-        if found[0] is None and matters is not None and plugin.name in matters.filters:
-            others.append((plugin, data))
-    for place in np.unique(where[plain[where] & ~failed[where]]).tolist() if others else ():
-        n = int(nodes[place])
-        beside = state.nominations.beside(i, n).pods
-        failed[place] = any(_rejects(plugin, data, state, i, n, beside) for plugin, data in others)
-    return failed
+            failed |= verdicts != 0
+        if len(found) < len(changes):
+            exact, same = False, np.bincount(at, minlength=len(nodes)) == 0
+            failed |= same & ~plugin.passing(data, state, i)[nodes]
+            for place in set(where[same[where] & ~failed[where]].tolist()):
+                failed[place] = _rejects(plugin, data, state, i, int(nodes[place]))
+    return failed, exact
 
 
-def _rejects(
-    plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int, beside: Sequence[int]
-) -> bool:
-    """Whether a filter rejects pod i with some other pods present."""
+def _rejects(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
+    """Whether a filter rejects pod i with the nominated pods present."""
     fork = plugin.fork(data, state, i, n)
-    for j in beside:
+    for j in state.nominations.beside(i, n).pods:
         plugin.add(fork, j)
     return plugin.check(fork) != 0
 
@@ -90,8 +87,11 @@ def _coming(state: "State", i: int, nodes: Ints, matters: "Mattering | None") ->
     """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
     if matters is None or not state.nominated:
         return _NONE, _NONE
-    pods, there = state.nominations.among(i, matters.pods)
-    places = np.searchsorted(nodes, there)
-    asked = places < len(nodes)
-    asked[asked] = nodes[places[asked]] == there[asked]
+    return located(*state.nominations.among(i, matters.pods), nodes)
+
+
+def located(pods: Ints, there: Ints, nodes: Ints) -> tuple[Ints, Ints]:
+    """Return the pods whose node (`there`) is among some ascending nodes, and its position among them."""
+    places = nodes.searchsorted(there)
+    asked = nodes.take(places, mode="clip") == there
     return pods[asked], places[asked]

@@ -5,7 +5,7 @@ Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 
 from collections.abc import Hashable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
@@ -33,6 +33,9 @@ if TYPE_CHECKING:
     from ..dra.allocation import Allocation
     from ..index.cluster import Cluster
     from ..state.state import State
+
+_MOST_MATTERING: Final = 2**21
+"""The number of pods that `Framework.matters` caches over all classes; then all are forgotten."""
 
 
 class Framework:
@@ -75,7 +78,8 @@ class Framework:
         )
         self._settled: dict[int, Settled | None] = {}
         self._last: tuple[int, int, CycleState] | None = None
-        self._matters: tuple[Hashable, Mattering | None] | None = None
+        self._matters: dict[Hashable, Mattering | None] = {}
+        self._matters_size = 0
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self.room_runs = RoomRunsByClass()
 
@@ -233,9 +237,12 @@ class Framework:
         It is the same for every pod of a class in every state, as long as the same filters run.
         """
         key = (self.cluster.pods[cycle.pod].cls, *(plugin.name for plugin, _ in cycle.entries))
-        if self._matters is None or self._matters[0] != key:
-            self._matters = (key, Mattering.of(cycle))
-        return self._matters[1]
+        if key not in self._matters:
+            if self._matters_size > _MOST_MATTERING:
+                self.forget_pods()
+            found = self._matters[key] = Mattering.of(cycle)
+            self._matters_size += 0 if found is None else len(found.pods)
+        return self._matters[key]
 
     def view(self, state: "State", i: int) -> ClassView | None:
         """Return the per-node results of pod i's class; None if its filters must run individually."""
@@ -326,7 +333,7 @@ class Framework:
 
     def forget_pods(self) -> None:
         """Clear the per-pod caches after pods of existing classes were added."""
-        self._last = self._matters = None
+        self._last, self._matters, self._matters_size = None, {}, 0
 
     def static_mask(self, i: int) -> Bools:
         """Return where pod i passes the filters that do not depend on other pods; bool[N], shared."""

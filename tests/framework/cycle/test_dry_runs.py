@@ -7,9 +7,11 @@ import numpy as np
 import pytest
 from support.builders import budget, cluster, node, pod
 from support.paths import DATA
+from support.storage import bound, csi_node
 from support.strategies import SMALL, Size, generate
 
 from kubestow.framework.build import build_cluster
+from kubestow.framework.cycle import runtime
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
@@ -67,7 +69,6 @@ class Attempt:
                 if runs.helps[place]:
                     assert runs.least([place]) == (cost_of(self.members, alone), place)
                     assert runs.violations[place] == alone.violations
-                    assert runs.candidate(place) == alone
         if self.members.pods[self.i].preempts and self.i not in self.state.nominated:
             assert self.at_once() == self.one_by_one()
         return runs.helps.sum()
@@ -132,6 +133,57 @@ def test_what_is_kept_of_a_class_follows_every_change(seed):
                 break
 
 
+def entangled(dice):
+    """A full cluster whose pods have few distinct requests and affect each other through every filter."""
+    names = [f"n{k}" for k in range(6)]
+    objects = [node(name, cpu="4", **({"zone": "ab"[k % 2]} if k else {})) for k, name in enumerate(names)]
+    objects += [csi_node(name, volumes=dice.choice((1, 2))) for name in names]
+    objects.append(budget("b", app="x", allowed=dice.choice((0, 1))))
+
+    def made(name, cpu):
+        one = pod(name).req(cpu=cpu).label(app=dice.choice("xyz"))
+        key, app = dice.choice(("hostname", "zone")), {"app": dice.choice("xyz")}
+        objects.append(bound(name))
+        rules = (one.host_port(80), one.anti(key, app), one.affinity(key, app), one.spread(key))
+        return dice.choice((one, one, one.claim(name), *rules))
+
+    running = [made(f"{name}-{k}", "1").priority(dice.choice((0, 1, 9))).on(name)
+               for name in names for k in range(dice.choice((3, 4)))]  # fmt: skip
+    pending = [made(f"p{k}", dice.choice("12")).priority(dice.choice((1, 5))).times(2) for k in range(8)]
+    return build_cluster(cluster(objects, running, pending))
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
+    dice = Random(seed)
+    members = entangled(dice)
+    state, ledger = State.initial(members), Ledger(members)
+    for i in dice.sample(members.pending, len(members.pending)):
+        attempt = Attempt(members, state, i, ledger)
+        attempt.agree()
+        if dice.random() < 0.3:
+            state.nominate(i, dice.randrange(members.n_nodes))
+        elif dice.random() < 0.5:
+            apply(state, schedule_one(attempt.framework, state, i, ledger), ledger)
+
+
+def test_a_change_on_another_node_changes_which_victim_is_forced():
+    nodes = [node("n", cpu="3", zone="a"), node("o", cpu="1", zone="b")]
+    running = [v("v", app="x").priority(2), v("w").priority(1), v("u"), pod("s").host_port(80).on("o")]
+    spread = pod("p").req(cpu="1").priority(10).label(app="x").spread("zone").host_port(80)
+    first = look(*nodes, *running, pod("r").label(app="x").priority(20), spread)
+    members, state = first.members, first.state
+
+    def highest():
+        attempt = Attempt(members, state, first.i, first.ledger)
+        attempt.agree()
+        return attempt.together().least([0])[0].highest
+
+    assert highest() == 2
+    state.place(members.pod_index["default/r"], 1)
+    assert highest() == 0
+
+
 def look(*objects, name="p"):
     members = build_cluster(cluster(*objects))
     state = State.initial(members, nominations=True)
@@ -166,13 +218,18 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
         ),
         pytest.param(
             [TWO, v("v", app="x"), v("w"), BIG.label(app="x").spread("hostname")],
-            False,
+            True,
             id="a constraint that counts somebody who could leave",
         ),
         pytest.param(
-            [TWO, v("v"), ANTI, BIG.label(app="y")], False, id="a pod that keeps the preemptor away"
+            [TWO, v("v", app="x"), v("w", app="x"), BIG.label(app="x").spread("hostname")],
+            False,
+            id="a constraint that counts two who could leave",
         ),
-        pytest.param([TWO, v("v").host_port(80), v("w"), BIG.host_port(80)], False, id="its port in the way"),
+        pytest.param(
+            [TWO, v("v"), ANTI, BIG.label(app="y")], True, id="a pod that keeps the preemptor away"
+        ),
+        pytest.param([TWO, v("v").host_port(80), v("w"), BIG.host_port(80)], True, id="its port in the way"),
         pytest.param([TWO, v("v").host_port(80), v("w"), BIG.host_port(90)], True, id="a port beside it"),
         pytest.param(
             [ZONED, v("v", app="x"), v("w"), *ELSEWHERE, BIG.label(app="x").spread("zone")],
@@ -210,6 +267,20 @@ def test_what_is_a_matter_of_room(objects, judged):
     attempt = look(*objects)
     assert attempt.together().judged.tolist() == [judged]
     attempt.agree()
+
+
+def test_which_pods_matter_is_kept_for_each_class_up_to_a_limit(monkeypatch):
+    ports = (80, 81, 82)
+    members = build_cluster(cluster(TWO, [pod(f"p{port}").host_port(port) for port in ports]))
+    state, framework = State.initial(members), framework_for(members, 0)
+
+    def matters(i):
+        return framework.matters(framework.pre_filter(state, i))
+
+    monkeypatch.setattr(runtime, "_MOST_MATTERING", 1)
+    first = matters(0)
+    assert (matters(1).pods.tolist(), matters(0) is first) == ([1], True)
+    assert (matters(2).pods.tolist(), matters(0) is first, matters(0).pods.tolist()) == ([2], False, [0])
 
 
 def test_the_early_end_counts_candidates_in_input_order():
