@@ -120,6 +120,7 @@ class ClassView:
             if plugin.scope is Scope.NODE:
                 passes &= data == 0
         self._fixed_open[:] = passes
+        self.order[:] = _LAST
 
     def _settle_some(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
         """Ask them about a few nodes."""
@@ -127,6 +128,7 @@ class ClassView:
         for n in nodes:
             outside = cycle.outside is not None and cycle.outside[n]
             self._fixed_open[n] = not outside and not any(data[n] for data in verdicts)
+            self.order[n] = _LAST
 
     def refresh(
         self, cls: int, cycle: "CycleState", state: "State", recast: DirtyNodes, loads: Loads
@@ -155,17 +157,16 @@ class ClassView:
             self._settle_some(cycle, set(changed))
             dirty = None if dirty is None else [*dirty, *changed]
         if dirty is None or len(dirty) * 4 > self._n_nodes:
-            few = None
-        elif dirty:
-            few = list(set(dirty))
+            nodes = self._fixed_open.nonzero()[0]
         else:
-            return
-        if few is not None and len(few) <= _FEW and self._by_load:
-            self._note(few, loads.answers(cls, state, few, lambda nodes: self._ask(cycle, state, nodes)))
-            return
-        nodes = np.arange(self._n_nodes, dtype=np.int64) if few is None else np.array(few, dtype=np.int64)
-        self.order[nodes] = _LAST
-        nodes = nodes[self._fixed_open[nodes]]
+            may = self._fixed_open_at
+            few = [n for n in set(dirty) if may[n]]
+            if not few:
+                return
+            if len(few) <= _FEW and self._by_load:
+                self._note(few, loads.answers(cls, state, few, lambda nodes: self._ask(cycle, state, nodes)))
+                return
+            nodes = np.array(few, dtype=np.int64)
         passes, points = self._ask(cycle, state, nodes)
         self.order[nodes] = np.where(passes, self._base[nodes] + points * self._n_nodes, _LAST)
 
@@ -182,9 +183,9 @@ class ClassView:
     def _note(self, nodes: Iterable[int], answers: Iterable[Points]) -> None:
         """Record the results of a few nodes."""
         size = self._n_nodes
-        may, base, order = self._fixed_open_at, self._base_at, self._order_at
+        base, order = self._base_at, self._order_at
         for n, points in zip(nodes, answers, strict=True):
-            order[n] = base[n] + points * size if points is not None and may[n] else _LAST
+            order[n] = _LAST if points is None else base[n] + points * size
 
     def points(self, nodes: Ints) -> Ints:
         """Return the sum of some open nodes' weighted scores that do not depend on other nodes; int64[K]."""

@@ -58,8 +58,8 @@ class FilterResult:
         else:
             self.codes[by == OUTSIDE] = Code.UNRESOLVABLE
             for k, (plugin, _) in enumerate(cycle.entries):
-                table = np.array(plugin.codes, dtype=np.int8)
-                np.copyto(self.codes, table[np.where(by == k, verdicts, 0)], where=by == k)
+                if (mine := (by == k).nonzero()[0]).size:
+                    self.codes[mine] = np.array(plugin.codes, dtype=np.int8).take(verdicts[mine])
 
     @property
     def pre_filter(self) -> Status | None:

@@ -119,13 +119,14 @@ class _Count:
     def judge(self, nodes: Ints, deltas: Ints) -> Verdicts:
         """Judge some nodes after their domains' counts have changed by so much; uint8[len(nodes)]."""
         rule, at = self.rule, self.rule.domains.ids[nodes]
-        here = np.append(self.counts, 0)[at] + deltas  # a node without the label is in the last place
-        minimum: Ints = np.zeros(len(nodes), dtype=np.int64)
+        here = rule.domains.to_nodes(self.counts)[nodes] + deltas
+        minimum: Ints | int = 0
         if not rule.below_min_domains:
             others = np.where(at == self.at, self.second, self.least)
-            minimum = np.where(deltas != 0, np.minimum(others, here), self.least)
-        skewed = here + rule.self_match - minimum > rule.max_skew
-        verdicts: Verdicts = np.where(at < 0, _NO_KEY, np.where(skewed, _SKEWED, 0)).astype(np.uint8)
+            minimum = np.where(deltas, np.minimum(others, here), self.least)
+        verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
+        verdicts[here - minimum > rule.max_skew - rule.self_match] = _SKEWED
+        verdicts[at < 0] = _NO_KEY
         return verdicts
 
     def limit(self) -> int:
@@ -215,9 +216,8 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
-            hooked = count.rule.hooked[units]
-            np.add.at(deltas, at[hooked], by[hooked])
-            own = count.judge(nodes, np.where(count.rule.eligible[nodes], deltas, 0))
+            np.add.at(deltas, at, by * count.rule.hooked[units])
+            own = count.judge(nodes, deltas * count.rule.eligible[nodes])
             verdicts = np.where(verdicts == 0, own, verdicts)
         return verdicts
 
@@ -380,8 +380,7 @@ def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:
         return np.zeros(len(nodes), dtype=np.int64)
     if rule.bins is None:
         return state.counts(rule.matcher, alive=True)[nodes]
-    per_domain = np.append(state.tally(rule.matcher, rule.bins, alive=True), 0)
-    return per_domain[rule.domains.ids[nodes]]
+    return rule.domains.to_nodes(state.tally(rule.matcher, rule.bins, alive=True))[nodes]
 
 
 def _count(rule: _Rule, state: "State") -> _Count:

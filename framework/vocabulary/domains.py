@@ -68,7 +68,7 @@ class Domains:
         self.size = len(numbers)
         self.ids = ids
         self.present: Bools = ids >= 0
-        self._bins = np.where(self.present, ids, self.size)
+        self._bins = np.where(self.present, ids, self.size).astype(np.intp)
         self.bins = Bins(self._bins, self.size)
         self._some: dict[bytes, Bins] = {}
         self._chosen: dict[tuple[bool, ...], Bools] = {}
@@ -86,8 +86,9 @@ class Domains:
 
     def to_nodes(self, per_domain: NDArray[Any], missing: Any = 0) -> NDArray[Any]:
         """Give each node its domain's number, or `missing` if it lacks the label."""
-        padded = np.append(per_domain, np.array([missing], dtype=per_domain.dtype))
-        return padded[self._bins]
+        padded = np.empty(self.size + 1, dtype=per_domain.dtype)
+        padded[:-1], padded[-1] = per_domain, missing
+        return padded.take(self._bins)
 
     def nodes_of(self, chosen: tuple[bool, ...]) -> Bools:
         """Return the nodes in the chosen ones of all domains; bool[N], shared by equal choices."""

@@ -5,7 +5,7 @@ framework/runtime/framework.go (expandMultiPointPlugins, getScoreWeights).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final, cast
 
 from ...models.errors import KubestowError
@@ -68,6 +68,7 @@ class Profile:
     plugins: Mapping[str, PluginEntry]
     workload_cycle: WorkloadCycle
     configured: KubeSchedulerProfile
+    _args: dict[str, PluginArgs] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def filters(self, plugin: str) -> bool:
         """Whether a plugin takes part in filtering."""
@@ -147,7 +148,9 @@ class Profile:
 
     def args(self, plugin: str) -> PluginArgs:
         """Return a plugin's arguments, upstream's defaults if none are configured."""
-        return self.configured.args(plugin)
+        if plugin not in self._args:
+            self._args[plugin] = self.configured.args(plugin)
+        return self._args[plugin]
 
 
 def _merge(defaults: Sequence[PluginRef], custom: PluginSet) -> list[PluginRef]:

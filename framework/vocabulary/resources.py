@@ -28,6 +28,8 @@ def rows_of(numbers: Sequence[int]) -> Rows:
 
 def block(table: NDArray[Any], rows: Rows, nodes: Ints | slice) -> NDArray[Any]:
     """Return some rows of a table for some nodes; (rows, nodes), a view where both are slices."""
-    if isinstance(rows, slice) or isinstance(nodes, slice):
+    if isinstance(nodes, slice):
         return table[rows, nodes]
+    if isinstance(rows, slice):
+        return table[rows].take(nodes, axis=1)  # faster than indexing, and keeps each row contiguous
     return table[rows[:, None], nodes]
