@@ -19,7 +19,6 @@ from ...models import tiers
 from ...models.disjoint_sets import DisjointSets
 from ..backends import cpsat
 from ..deadline import OutOfTime
-from ..local.items import OUT
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -36,7 +35,7 @@ _MOST_VARIABLES: Final = 12_000
 
 
 Placements = Mapping[int, int]
-"""The node of each placed pod, and `OUT` for each victim."""
+"""The node of each placed pod, and -1 for each victim."""
 
 
 @dataclass
@@ -107,10 +106,10 @@ class SubsetRelaxation:
         problem, suspicion = self._problem, list(map(float, self._placeable))
         on_node: dict[int, set[int]] = defaultdict(set)
         for pod, node in plan.items():
-            if node != OUT and (cls := self._class_of[pod]).priority >= level:
+            if node >= 0 and (cls := self._class_of[pod]).priority >= level:
                 on_node[node].add(cls.index)
                 suspicion[cls.index] -= 1
-        for victim in (problem.cluster.pods[pod] for pod, node in plan.items() if node == OUT):
+        for victim in (problem.cluster.pods[pod] for pod, node in plan.items() if node < 0):
             if (above := problem.belongs_to(victim.priority)) is not None and above >= level:
                 for c in on_node[victim.initial_node]:
                     suspicion[c] += 1 / len(on_node[victim.initial_node])
