@@ -18,7 +18,7 @@ from ...framework.vocabulary import names
 from ...models import tiers
 from ...models.disjoint_sets import DisjointSets
 from ..backends import cpsat
-from ..deadline import OutOfTime
+from ..deadline import Deadline, OutOfTime
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -26,12 +26,14 @@ if TYPE_CHECKING:
     from ortools.sat.python.cp_model import CpSolver
 
     from ...encoders.problem import PodClass, Problem, VictimClass
-    from ..deadline import Deadline
 
 # Classes of the first subset, and the growth from one subset to the next.
 _FIRST: Final = 3
 _GROWTH: Final = 3
 _MOST_VARIABLES: Final = 12_000
+# Seconds for one subset, and more for each victim class. A subset that explains a gap is easy to solve.
+_SECONDS: Final = 2.5
+_SECONDS_PER_VICTIM: Final = 3e-4
 
 
 Placements = Mapping[int, int]
@@ -77,10 +79,11 @@ class SubsetRelaxation:
         known = self._known.setdefault((name, *fixed), _Progress())
         tighter, victims = min if tier[1] == "scheduled" else max, self._victims(dict(fixed))
         for classes in self._subsets(int(tier[2]), plan):
-            if known.bound == attained or (seconds := until.remaining) <= 2 * known.failed_after:
+            seconds = min(until.remaining, _SECONDS + _SECONDS_PER_VICTIM * len(victims))
+            if known.bound == attained or seconds <= 2 * known.failed_after:
                 break
             if len(classes) > known.solved:
-                bound, optimal = self._solve(classes, victims, name, fixed, until)
+                bound, optimal = self._solve(classes, victims, name, fixed, Deadline.after(seconds))
                 if bound is not None:
                     known.bound = bound if known.bound is None else tighter(known.bound, bound)
                 known.solved, known.failed_after = (len(classes), 0) if optimal else (known.solved, seconds)

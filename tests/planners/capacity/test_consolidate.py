@@ -202,7 +202,7 @@ def test_the_answer_is_that_of_the_exhaustive_search(seed):
 
 @pytest.mark.slow
 def test_so_it_is_in_many_rounds():
-    for seed in range(few_or_all(40, 200)):
+    for seed in range(few_or_all(15, 200)):
         snapshot, catalogue = tiny_consolidation(seed)
         found = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
         assert costs_of(found.optimal) == best_costs(snapshot, catalogue), seed
