@@ -290,9 +290,8 @@ class _Search:
         def offer(counts: Counts) -> bool:
             return self._offer(counts).proven
 
-        exhaust(
-            master, self._found, self._tiers, lambda: self._found.best.counts, offer, sharpened, self._until
-        )
+        until = self._until.reserving(1.5 * self._trial_seconds)  # the last proposal needs a round
+        exhaust(master, self._found, self._tiers, lambda: self._found.best.counts, offer, sharpened, until)
 
     def _sharper(self, *bounds: dict[str, int]) -> dict[str, int]:
         """Return the best of several bounds of each tier, up to the first without one."""

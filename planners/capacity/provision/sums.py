@@ -3,12 +3,13 @@
 With whole numbers x_k of nodes of a kind k and z_ck of pods of class c on them:
 
     Σ_c request_r(c)·z_ck <= free_r(k)·x_k        for each kind and resource, and pod slots
+    Σ_c ⌊request_r(c) / a⌋·z_ck <= Σ_n ⌊free_r(n) / a⌋·x_k    over its nodes n, for large requests a
     z_ck <= most(c, k)·x_k
     Σ_{c in E} z_ck <= nodes(E, k)·x_k            for classes E that share a host port or anti-affinity
 
-The nodes of the cluster that take the same classes are one node together. Each row is a sum of rows
-of the model node by node, so what is proven here holds of every plan, whatever else its pods ask for. Spread,
-affinity and groups are left out, and which offer of a kind is bought.
+The nodes of the cluster that take the same classes are one node together. Each row is a sum of valid rows
+of single nodes, so the bound holds for every plan. Spread, affinity and groups are left out, as is the choice
+among the offers of a kind.
 """
 
 from __future__ import annotations
@@ -47,6 +48,8 @@ if TYPE_CHECKING:
 
 # Pairs of a class and a kind of existing node beyond which nodes are gathered by pool.
 _MOST_PAIRS: Final = 4_000
+# Request sizes that get a rounded row, for each kind and resource.
+_MOST_SIZES: Final = 4
 # Time that the linear bound of the price gets even after the deadline.
 _LP_SECONDS: Final = 3.0
 
@@ -153,12 +156,24 @@ def _contested(sample: Sample) -> Iterator[tuple[frozenset[int], Bools]]:
             yield frozenset(indices), nodes
 
 
+def _stranding(requests: Sequence[int], counts: Sequence[int], free: Ints) -> list[int]:
+    """Return the request sizes that strand a tenth of some nodes' capacity, and for which pods abound."""
+    total, pods = int(free.sum()), list(zip(requests, counts, strict=True))
+    return [
+        size
+        for size in sorted(set(requests) - {0}, reverse=True)
+        if 10 * int((free % size).sum()) > total
+        and sum(amount // size * count for amount, count in pods) > int((free // size).sum())
+    ][:_MOST_SIZES]
+
+
 class Sums:
     """The model of kinds."""
 
     def __init__(self, sample: Sample, market: Market, kinds: Sequence[Kind], budget: int | None) -> None:
         self._market = market
-        demand = amounts(sample.problem)[1].tolist()
+        free, asked = amounts(sample.problem)
+        demand = asked.tolist()
         contested = list(_contested(sample))
         equivalent: dict[Hashable, list[PodClass]] = {}
         for cls in (c for c in sample.problem.classes if sample.placeable[c.index]):
@@ -192,7 +207,7 @@ class Sums:
         }
         self._bounded = {cls.index for cls in sample.problem.asking(names.NODE_RESOURCES_FIT, self._classes)}
         for k, kind in enumerate(kinds):
-            self._room(k, kind)
+            self._add_capacities(k, kind, kind.capacity[:, None] if kind.offers else free[:, kind.existing])
         for indices, nodes in contested:
             self._one_per_node(indices, nodes)
         placed = [self._placed(c) for c in range(len(self._classes))]
@@ -228,7 +243,8 @@ class Sums:
                 found.add(self._on[c, k], self._most(c, k))
         return found
 
-    def _room(self, k: int, kind: Kind) -> None:
+    def _add_capacities(self, k: int, kind: Kind, by_node: Ints) -> None:
+        """Add the rows of a kind; `by_node` (D, nodes) is the free capacity that it sums."""
         x = self.bought[k]
         here = [(c, cls) for c, cls in enumerate(self._classes) if (c, k) in self._on]
         bounded = [(c, cls) for c, cls in here if cls.index in self._bounded]
@@ -238,6 +254,9 @@ class Sums:
             asked = [self._demand[c][r] for c, _ in bounded]
             if any(asked):
                 add_at_most(self.model, [*asked, -int(free)], columns, uppers, 0, name=f"room[{k},{r}]")
+            for size in _stranding(asked, uppers[:-1], by_node[r]):
+                units = [*(amount // size for amount in asked), -int((by_node[r] // size).sum())]
+                add_at_most(self.model, units, columns, uppers, 0)
         add_at_most(self.model, [1] * len(bounded) + [-kind.slots], columns, uppers, 0)
         for c, _ in here:
             self.model.add(self._on[c, k] <= int(kind.takes[c]) * x)

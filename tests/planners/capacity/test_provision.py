@@ -353,6 +353,14 @@ def test_the_linear_relaxation_bounds_each_level_if_not_all_pods_fit(monkeypatch
     assert (list(bounds.values()), purchase) == ([150, 50, 100 * MILLION], (100,))
 
 
+def test_the_bound_counts_whole_pods_on_each_existing_node():
+    """Each node has space for one and a half pods; two workloads cannot share the halves."""
+    nodes = [node(f"n{k}", cpu="3") for k in range(4)]
+    pods = [ONE.named(name).label(app=name).req(cpu="2").times(3) for name in "ab"]
+    other = ONE.named("small").req(cpu="100m")
+    assert relaxation(cluster(*nodes, *pods, other), groups(SMALL))[0]["price"] == 2 * MILLION
+
+
 def test_nodes_for_a_gang_start_in_one_zone():
     gang = group("g", key("zone"), gang=3), ONE.req(cpu="2").member("g").times(3)
     assert relaxation(cluster(*gang), groups(ZONES))[1] == (3, 0, 0)
