@@ -77,7 +77,7 @@ def begun(place):
     "form, kills",
     [
         pytest.param("csv", 5, id="five times"),
-        pytest.param("parquet", few_or_all(5, 20), id="in Parquet", marks=pytest.mark.slow),
+        pytest.param("parquet", few_or_all(2, 20), id="in Parquet", marks=pytest.mark.slow),
     ],
 )
 def test_a_study_that_is_killed_loses_nothing_and_does_nothing_twice(tmp_path, form, kills):

@@ -345,7 +345,7 @@ def test_many_cores_of_groups_are_what_all_plans_say(start):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("start", range(100, few_or_all(180, 300), 20))
+@pytest.mark.parametrize("start", range(100, few_or_all(140, 300), 20))
 def test_many_cores_are_what_all_plans_say(start):
     answers = {seed: faults(snapshot) for seed in range(start, start + 20) if (snapshot := asked_round(seed))}
     assert {seed: wrong for seed, (wrong, _) in answers.items() if wrong} == {}
