@@ -164,7 +164,7 @@ class _Search:
             return
         master = self._small_enough(samples, most)
         if not relaxed.optimal and self._until.remaining > bounding_seconds:
-            until = self._until.reserving(self._trial_seconds).fraction(_SHARE_OF_TRIAL if master else 0.8)
+            until = self._until.reserving(self._trial_seconds).fraction(0.6 if master else 0.8)
             before, again = (
                 found.bounds,
                 Sums(samples, market, kinds, self._budget).bounds(found.best.placed, until, exact=True),
@@ -208,7 +208,9 @@ class _Search:
         supply = tuple(max(n, min(2 * n + extra, limit)) for n, limit in zip(start, most, strict=True))
         left, trial = self._until.remaining, self._trial_seconds
         # A construction that runs out of time buys far too much, so it may take as long as a round.
-        seconds = max(_SHARE_OF_PACKING * (left - 2.5 * trial), min(trial, left - trial), _LEAST_SECONDS)
+        seconds = max(
+            _SHARE_OF_PACKING * (left - 2.5 * trial), min(trial, left - 1.6 * trial), _LEAST_SECONDS
+        )
         return self._offer(
             *pack(self._market, self._limits, start, supply, fixed, seconds, floor, self._left_out)
         )
@@ -288,7 +290,9 @@ class _Search:
             return known
 
         def offer(counts: Counts) -> bool:
-            return self._offer(counts).proven
+            best = self._found.best
+            dearer = best.placed == self._market.most and self._market.catalogue.price(counts) > best.price
+            return not dearer and self._offer(counts).proven
 
         until = self._until.reserving(1.5 * self._trial_seconds)  # the last proposal needs a round
         exhaust(master, self._found, self._tiers, lambda: self._found.best.counts, offer, sharpened, until)
