@@ -26,7 +26,7 @@ METHODS = {
     "local search": ("improve",),
     "compiled search": ("_refill",),
     "`add_up`": ("add_up",),
-    "`solve_subsets`": ("solve_subsets", "_close_tiers"),
+    "`solve_subsets`": ("solve_subsets",),
     "`relax`": ("relax",),
     "`pack`": ("pack_once", "pack"),
     "`count_nodes`": ("count_nodes",),
