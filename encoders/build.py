@@ -21,7 +21,7 @@ from ..models.progress import ProgressListener, unwatched
 from . import ENCODERS
 from .dra.build import device_problem
 from .dra.problem import may_merge
-from .problem import PodClass, Problem, VictimClass
+from .problem import PodClass, Problem, VictimClass, by_node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
@@ -59,9 +59,6 @@ def build_problem(
         victims = _victim_classes(cluster, state, groups, static, watch)
     else:
         victims = _moving_classes(cluster, state, mobility, alike)
-    victims_on: dict[int, list[VictimClass]] = {}
-    for v in victims:
-        victims_on.setdefault(v.node, []).append(v)
 
     problem = Problem(
         cluster=cluster,
@@ -72,7 +69,7 @@ def build_problem(
         devices=devices,
         mobility=mobility,
         levels=cluster.levels,
-        victims_on={n: tuple(vs) for n, vs in victims_on.items()},
+        victims_on=by_node(victims),
     )
     classes = []
     for index, (cls, pods) in enumerate(groups.items()):

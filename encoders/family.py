@@ -10,6 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..framework.vocabulary import names
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
@@ -106,6 +108,11 @@ class Family:
     order_sensitive: Callable[[Problem], Iterable[Relation]] = no_relations
     heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_beside
     own_moves: Callable[[Problem, PodClass], bool] = never
+
+    @property
+    def built_in(self) -> bool:
+        """Whether the family has the name of a kube-scheduler plugin, unlike a user's own rule."""
+        return self.name in vars(names).values()
 
 
 def unfiltered(problem: Problem, name: str, cls: PodClass, others: Sequence[PodClass]) -> bool:

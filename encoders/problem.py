@@ -109,6 +109,14 @@ class VictimClass:
         return len(self.pods)
 
 
+def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]]:
+    """Group victim classes by their node."""
+    found: dict[int, list[VictimClass]] = {}
+    for v in victims:
+        found.setdefault(v.node, []).append(v)
+    return {node: tuple(each) for node, each in found.items()}
+
+
 @dataclass(frozen=True, eq=False)
 class Problem:
     """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.
@@ -147,11 +155,9 @@ class Problem:
         """Return the problem of some classes, in which only some victims may leave."""
         kept = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
         leaving = tuple(replace(v, index=k) for k, v in enumerate(victims))
-        on: dict[int, tuple[VictimClass, ...]] = {}
-        for v in leaving:
-            on[v.node] = (*on.get(v.node, ()), v)
         needed = self.devices is not None and any(self.devices.index.needs_devices(c.pod) for c in kept)
         devices = self.devices if needed else None
+        on = by_node(leaving)
         return replace(self, classes=kept, victims=leaving, victims_on=on, devices=devices, partial=True)
 
     def belongs_to(self, priority: int, guard: int | None = None) -> int | None:

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from ...encoders import ENCODERS, encode
-from ...framework.vocabulary import names
 from ...models import tiers
 from ...models.disjoint_sets import DisjointSets
 from ..backends import cpsat
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 _FIRST: Final = 3
 _GROWTH: Final = 3
 _MOST_VARIABLES: Final = 12_000
-# Seconds for one subset, and more for each victim class. A subset that explains a gap is easy to solve.
+# Seconds for one subset, and more for each victim class. Subsets that explain a gap are usually easy.
 _SECONDS: Final = 2.5
 _SECONDS_PER_VICTIM: Final = 3e-4
 
@@ -54,17 +54,22 @@ class SubsetRelaxation:
 
     def __init__(self, problem: Problem, new_solver: cpsat.SolverFactory) -> None:
         self._problem, self._new_solver = problem, new_solver
-        self._families = [family for family in ENCODERS if family.name in vars(names).values()]
+        self._families = [family for family in ENCODERS if family.built_in]
         self._class_of = {pod: cls for cls in problem.classes for pod in cls.pods}
         self._placeable = [min(cls.size, int(cls.limit.sum())) for cls in problem.classes]
         self._solver: CpSolver | None = None
         self._known: dict[Hashable, _Progress] = {}
-        self._sets = sets = DisjointSets(len(problem.classes))
+
+    @cached_property
+    def _sets(self) -> DisjointSets:
+        """The classes that must be in a subset together."""
+        problem, sets = self._problem, DisjointSets(len(self._problem.classes))
         for family in self._families:
             related = ([r.carrier, *r.classes] for r in family.order_sensitive(problem))
             for classes in (*(tie.classes for tie in family.ties(problem)), *related):
                 for one, other in pairwise(classes):
                     sets.union(one.index, other.index)
+        return sets
 
     def bound(
         self, name: str, fixed: Sequence[tuple[str, int]], attained: int, plan: Placements, until: Deadline
@@ -126,9 +131,8 @@ class SubsetRelaxation:
         most = max(_MOST_VARIABLES, _FIRST * _GROWTH * problem.cluster.n_nodes)
         for cls in ranked:
             tied = members.pop(self._sets.find(cls.index), [])
-            if (variables := variables + sum(int(c.mask.sum()) for c in tied)) > most:
-                break
-            chosen = chosen + tied
+            if variables + (more := sum(int(c.mask.sum()) for c in tied)) <= most:
+                chosen, variables = chosen + tied, variables + more
             if len(chosen) >= wanted:
                 wanted, last = _GROWTH * len(chosen), len(chosen)
                 yield chosen

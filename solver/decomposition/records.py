@@ -1,7 +1,7 @@
 """Sum the parts' search histories into the round's.
 
-A tier's bounds add up only while every part has proven the higher tiers. Otherwise the
-unconditional bounds are used.
+The history adds a tier's bounds only while every part has proven the higher tiers, and otherwise uses the
+unconditional ones. The final bounds (`search.bounds_of_parts`) can be tighter.
 """
 
 from __future__ import annotations

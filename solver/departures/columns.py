@@ -97,7 +97,8 @@ class Departures:
             else:
                 run.radius = run.radius * params.shrinkage
             if solution.objective - run.bound / SCALE <= params.settled:
-                run.rounds *= boxed
+                if not boxed:
+                    run.rounds = 0  # converged
                 run.radius = run.radius * params.growth
             master.box(run.middle, run.radius)
             return run.rounds > 0 and -(-run.bound // SCALE) < attained

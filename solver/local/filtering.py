@@ -34,7 +34,7 @@ def uncounted_classes(problem: Problem) -> set[int]:
     """Return the classes that are known to need the filters; decoding finds any others."""
     found = set(capacities_of(problem).uncounted)
     for family in ENCODERS:
-        if family.name == names.VOLUME_BINDING or family.name not in vars(names).values():
+        if family.name == names.VOLUME_BINDING or not family.built_in:
             found.update(relation.carrier.index for relation in family.order_sensitive(problem))
     return found
 

@@ -292,7 +292,8 @@ class LocalSearch:
         """Try to prove the layout's values by the pool and subset relaxations, down to the first failure."""
         values, share = self._values(), self._state.params.subset_share / 2
         for k, (name, value) in enumerate(values):
-            if self._bound(name, values[:k], until, value) != value and not until.expired:
+            gap = self._bound(name, values[:k], until, value) != value
+            if gap and not (until.expired or self._descent.stopped):
                 plan = {i.pod: i.node for i in self._descent.layout.items if i.node != i.home}
                 self._state.bound_by_subsets(name, values[:k], value, plan, until.fraction(share))
             if self._bound(name, values[:k], until, value) != value:

@@ -361,6 +361,14 @@ def test_the_bound_counts_whole_pods_on_each_existing_node():
     assert relaxation(cluster(*nodes, *pods, other), groups(SMALL))[0]["price"] == 2 * MILLION
 
 
+def test_the_nodes_are_bounded_by_the_price(monkeypatch):
+    def only_the_price(self, *_):
+        self._found.bounds = {"price": 3 * MILLION + 1, "nodes": 0}
+
+    monkeypatch.setattr("kubestow.planners.capacity.provision.search._Search._improve", only_the_price)
+    assert answer(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
+
+
 def test_nodes_for_a_gang_start_in_one_zone():
     gang = group("g", key("zone"), gang=3), ONE.req(cpu="2").member("g").times(3)
     assert relaxation(cluster(*gang), groups(ZONES))[1] == (3, 0, 0)

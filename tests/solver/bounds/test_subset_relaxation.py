@@ -59,6 +59,15 @@ def test_a_victim_of_another_class_may_leave_space():
     assert relaxation.bound(scheduled(0), [], 6, {}, NEVER) == 6
 
 
+def test_a_class_that_is_tied_to_too_many_others_is_passed_over(monkeypatch):
+    monkeypatch.setattr("kubestow.solver.bounds.subset_relaxation._MOST_VARIABLES", 0)
+    tied = [high.named(f"t{k}").label(app="t").req(cpu=f"{k + 1}m").anti("zone").times(20) for k in range(12)]
+    agent = high.named("agent").req(cpu="1").anti("hostname", {"app": "db"}).host_port(9000).times(10)
+    db = high.named("db").label(app="db").on("n0")
+    relaxation, _ = relaxation_of(cluster(*NODES, db, agent, *tied))
+    assert relaxation.bound(scheduled(100), [], 0, {}, NEVER) == 12 * 20 + 9
+
+
 def test_without_time_only_an_earlier_bound_is_returned():
     relaxation, _ = relaxation_of(FOLLOWERS)
     ask = partial(relaxation.bound, scheduled(100), [], 11, {})
