@@ -5,6 +5,7 @@ This module imports almost nothing. Once a command runs, `commands.group` handle
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from typing import TYPE_CHECKING, Any
@@ -56,6 +57,8 @@ def _run(command: Callable[[], object]) -> None:
         command()
     except KeyboardInterrupt:  # before the command installed its handlers
         _stop()
+    finally:
+        gc.freeze()  # the collections at exit would take seconds after a large cluster
 
 
 def _stop(*_: Any) -> None:

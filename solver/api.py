@@ -118,10 +118,15 @@ def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
 
 
 def solve_greedy_round(
-    snapshot: Snapshot, prefer: str = "none", *, watch: ProgressListener = unwatched, waited: float = 0.0
+    snapshot: Snapshot,
+    prefer: str = "none",
+    *,
+    watch: ProgressListener = unwatched,
+    waited: float = 0.0,
+    like: Cluster | None = None,
 ) -> SolvedRound:
     """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state."""
-    return _Round(snapshot, SolveOptions(prefer=prefer), watch, waited).greedy()
+    return _Round(snapshot, SolveOptions(prefer=prefer), watch, waited, like=like).greedy()
 
 
 def solve_both(

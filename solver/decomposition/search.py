@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING
 
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, unwatched
+from ...models.tiers import FALLBACK
 from ..bounds.pool_relaxation import PoolRelaxation
 from ..deadline import Deadline, OutOfTime, monotonic, peek
 from ..engines.base import Lost
@@ -98,7 +99,7 @@ def search_round(
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
-    if not deadline.expired:  # out of time, one pass over the whole round is cheaper
+    if not (deadline.expired or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
         parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(LEAST if least is None else least, weight // MOST))
@@ -114,6 +115,14 @@ def search_round(
             search.points,
         )
     return _Parts(problem, greedy, options, progress, start, warm_start).search(parts)
+
+
+def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> bool:
+    """Whether an outcome places every placeable pod at no cost, so that splitting the round cannot pay."""
+    placeable = sum(min(cls.size, int(cls.limit.sum())) for cls in problem.classes)
+    if prefer != "none" or outcome.victims or not outcome.admissible or len(outcome.placed) < placeable:
+        return False
+    return not valuate(problem.cluster, outcome, prefer).by_name()[FALLBACK]
 
 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:

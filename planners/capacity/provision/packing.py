@@ -11,7 +11,7 @@ from ....encoders.build import build_problem
 from ....framework.moves.placement import place_replacements
 from ....framework.moves.rules import MoveRules
 from ....framework.runs.packing import choose_node, tightest
-from ....solver.deadline import Deadline
+from ....solver.deadline import Deadline, monotonic
 from ....solver.local.items import OUT
 from ...packing.placement import Placement
 from ...packing.selection import NodeSelection
@@ -48,7 +48,7 @@ def pack(
     last : collection of str
         Pods that are not expected to fit.
     """
-    until, bought = Deadline.after(seconds), market.stripped(supply)
+    began, until, bought = monotonic(), Deadline.after(seconds), market.stripped(supply)
     problem = build_problem(cluster := market.cluster_of(bought))
     if not problem.fits_in_64_bits or not any(supply):
         return start, {}
@@ -75,7 +75,9 @@ def pack(
 
     prices = np.array([*(offer.price for offer in market.catalogue.offers), 0])[offer_of]
     selection = NodeSelection(at, prices, kept, lambda: limits.permit(counts()))
-    selection.construct(Deadline.after(seconds / 2), [p for p, key in enumerate(keys) if key in last])
+    # A construction that runs out of time buys far too much, so it may take as long as its set-up did.
+    built = Deadline.after(max(seconds / 2, monotonic() - began))
+    selection.construct(built, [p for p, key in enumerate(keys) if key in last])
     selection.improve(min(sum(supply), len(keys)), until, floor=floor)
     renamed: dict[str, str] = {}  # the open nodes of an offer become its first nodes
     for old, new in zip(bought.nodes, market.names(counts()), strict=True):

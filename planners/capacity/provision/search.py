@@ -207,7 +207,6 @@ class _Search:
         extra = max(2, _SPARE_NODES // len(start))
         supply = tuple(max(n, min(2 * n + extra, limit)) for n, limit in zip(start, most, strict=True))
         left, trial = self._until.remaining, self._trial_seconds
-        # A construction that runs out of time buys far too much, so it may take as long as a round.
         seconds = max(
             _SHARE_OF_PACKING * (left - 2.5 * trial), min(trial, left - 1.6 * trial), _LEAST_SECONDS
         )

@@ -210,7 +210,9 @@ class Market:
             return before
         options, bought = replace(self.options, time_limit=max(seconds, 1e-6)), self.bought(counts)
         if seconds <= 0:
-            plan = solve_greedy_round(bought.snapshot, options.prefer, watch=self._watch).plan
+            plan = solve_greedy_round(
+                bought.snapshot, options.prefer, watch=self._watch, like=self._last
+            ).plan
         else:
             known = None if hint is None else _admissible_part(self.cluster_of(bought), hint)
             plan = solve_round(

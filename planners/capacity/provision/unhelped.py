@@ -6,7 +6,6 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
 from ....framework.state.state import State
 from ....models.lifecycle.owners import with_spec
@@ -28,7 +27,7 @@ def offer_refusals(market: Market, best: Trial, max_price: int | None) -> Iterat
         with_spec(pod, node_name=placed[pod.key]) if pod.key in placed else pod
         for pod in bought.snapshot.pods
     )
-    cluster = build_cluster(replace(bought.snapshot, pods=tuple(pods)))
+    cluster = market.cluster_of(replace(bought, snapshot=replace(bought.snapshot, pods=tuple(pods))))
     state = State.initial(cluster)
     classes: dict[int, list[int]] = defaultdict(list)
     for i in cluster.pending:

@@ -140,6 +140,8 @@ class _Rule:
         self._order, self._in_batches = order, in_batches
         self._relations = relations_of(order.problem)
         self._stale = set(order.places)
+        self._stale_components: set[int] = set()
+        self._all_stale = False
         self._on_node: dict[int, list[tuple[int, int]]] = {}
         self._of_class: dict[int, list[tuple[int, int]]] = {}
         self._in_component: dict[int, list[tuple[int, int]]] = {}
@@ -167,19 +169,23 @@ class _Rule:
 
     def _changed(self, node: int, component: int | None) -> None:
         """Record that a pod was bound to a node or left it."""
-        if self._order.problem.devices is not None:
-            self._stale.update(self._order.places)
+        self._all_stale = self._order.problem.devices is not None
         self._stale.update(self._on_node.get(node, ()))
         if component is not None:
-            self._stale.update(self._in_component.get(component, ()))
+            self._stale_components.add(component)
+
+    def _take_stale(self) -> set[tuple[int, int]]:
+        """Return the destinations that may have changed since the last call."""
+        stale = self._stale.union(*(self._in_component.get(k, ()) for k in self._stale_components))
+        stale.update(self._order.places if self._all_stale else ())
+        self._stale, self._stale_components, self._all_stale = set(), set(), False
+        return stale
 
     def _bind_all(self) -> None:
         """Bind whatever passes, carriers of rules about other pods first."""
         order, relations = self._order, self._relations
-        while self._stale:
-            trying = sorted(self._stale, key=lambda place: (not self._carries(place[0]), place))
-            self._stale.clear()
-            for index, node in trying:
+        while stale := self._take_stale():
+            for index, node in sorted(stale, key=lambda place: (not self._carries(place[0]), place)):
                 while (index, node) in order.places:
                     pod = order.candidate(index, node)
                     if pod is None or not order.passes(pod, node) or not self._completes_gang(pod, node):
