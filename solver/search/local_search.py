@@ -41,6 +41,8 @@ _PATIENCE: Final = 1_000
 _PATIENCE_PER_POD: Final = 3
 # Time slices for repacking; it stops at the first that gains little.
 _SLICES: Final = 8
+# The gap, as a share of a tier's value, up to which that value is likely to be final.
+_NARROW_GAP: Final = 0.05
 
 
 class LocalSearch:
@@ -187,6 +189,7 @@ class LocalSearch:
                 self._packing = None
             self._load([node_in(best, item) for item in layout.items])
             self._offered = layout.cost
+        self._set_floors(Deadline.after(0), len(self._names))
 
     def _search(self, until: Deadline, *, fresh: bool) -> None:
         descent = self._descent
@@ -214,7 +217,6 @@ class LocalSearch:
     def _start(self, until: Deadline) -> None:
         """Improve the incumbent briefly; if tiers stay open, pack the solution of the relaxation as well."""
         descent, layout = self._descent, self._descent.layout
-        self._set_floors(Deadline.after(0), len(self._names))
         descent.run(min(_PATIENCE, self._patience) // 2, until.fraction(0.04))
         self._refill(until, 0.12 if self._parallel else 0.3)
         with self._refilling_meanwhile(until):
@@ -300,12 +302,17 @@ class LocalSearch:
                 return
 
     def _set_floors(self, until: Deadline, count: int) -> None:
-        """Bound the first tiers, each given the layout's values of the tiers above."""
-        values = self._values()
+        """Bound the first tiers, each given the layout's values of the tiers above.
+
+        Below a wide gap those values will probably change, so the costly bounds are left out.
+        """
+        values, stable = self._values(), True
         for k, (name, value) in enumerate(values[:count]):
-            if self._bound(name, values[:k], until, value) != value and not until.expired:
+            bound = self._bound(name, values[:k], until, value)
+            if bound != value and stable and not until.expired:
                 self._state.bound_by_victim_sets(name, values[:k], value, until)
-                self._bound(name, values[:k], until, value)
+                bound = self._bound(name, values[:k], until, value)
+            stable &= abs(value - bound) <= max(1, _NARROW_GAP * value)
 
     def _bound(
         self, name: str, fixed: list[tuple[str, int]], until: Deadline, attained: int | None = None

@@ -75,6 +75,12 @@ def relax(run: TierRun) -> None:
         model.bound(run.name, known)
 
 
+def search_medium_model(run: TierRun) -> None:
+    """Bound and search a model that is quick to build, before local search takes most of the time."""
+    if run.state.decisions <= run.params.medium_model:
+        take(run, (relax, search_for_a_share))
+
+
 def search_locally(run: TierRun) -> None:
     """Improve all tiers by local search, for as long as that gains."""
     run.local.persist(run.state.deadline.fraction(run.params.local_share))
@@ -135,6 +141,7 @@ BEFORE_LARGE: Final[tuple[Phase, ...]] = (
     count_departures,
     count_nodes,
     pack,
+    search_medium_model,
     choose_departures,
     search_locally,
     fill_types,
