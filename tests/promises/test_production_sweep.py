@@ -1,6 +1,5 @@
-"""Production-shaped clusters with short time limits: no internal error, and a replayed plan."""
+"""Production-shaped clusters with small work limits: no internal error, and a replayed plan."""
 
-import time
 from dataclasses import replace
 from random import Random
 
@@ -10,7 +9,6 @@ from support.sweeps import few_or_all
 
 import kubestow as ks
 from kubestow.solver.api import solve_both
-from kubestow.solver.deadline import use_clock
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(2, 200)))
@@ -20,8 +18,7 @@ def test_the_plan_is_replayed_and_no_worse_than_greedy(seed):
     situation = ("zone-loss", "surge", "gpu-burst", "steady")[seed % 4]
     features = {"experimental": 0.3, "kube_version": "1.37"} if seed % 3 == 0 else {}
     snapshot = ks.generate("production", seed, nodes=nodes, situation=situation, **features).snapshot
-    with use_clock(time.process_time):  # so that the search gets as far on a busy machine
-        optimal, greedy = solve_both(snapshot, replace(OPTIONS, time_limit=1 + nodes / 50))
+    optimal, greedy = solve_both(snapshot, replace(OPTIONS, work_limit=0.5 + nodes / 100))
     assert not optimal.notes
     assert optimal.stats.verified
     assert optimal.vector() <= greedy.vector()
