@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
 from ..models.errors import KubestowError
 from ..models.plan import Comparison
 from ..planners.comparison.compare import regressions
-from ..reports.document import read_comparison
+from ..reports.document import comparison_in, read_comparison
 
 
 def regressions_since(earlier: object, now: Comparison) -> list[str]:
@@ -15,8 +16,10 @@ def regressions_since(earlier: object, now: Comparison) -> list[str]:
     name = "the result"
     if isinstance(earlier, str | Path):
         name, earlier = str(earlier), read_comparison(str(earlier))
+    elif isinstance(earlier, Mapping):
+        earlier = comparison_in("earlier", earlier)
     if not isinstance(earlier, Comparison):
-        raise KubestowError("earlier: must be a result of compare, or a file of its JSON or YAML output")
+        raise KubestowError("earlier: must be a result of compare, its document, or a file of it")
     if problem := mismatch(earlier, now.optimal.instance, now.optimal.weight_by):
         raise KubestowError(f"earlier: {name} {problem}")
     return regressions(earlier, now)

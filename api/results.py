@@ -162,13 +162,13 @@ class Compared(Result):
         """The first tier in which the plans differ, or None."""
         return self.comparison.first_difference
 
-    def regressions(self, earlier: Compared | Comparison | str | Path) -> list[str]:
+    def regressions(self, earlier: Compared | Comparison | Mapping[str, Any] | str | Path) -> list[str]:
         """Return a line for each scheduler that is worse than before, as `--fail-on-regression` does.
 
         Parameters
         ----------
-        earlier : Compared, Comparison, str or Path
-            An earlier result, or a file of its JSON or YAML output.
+        earlier : Compared, Comparison, mapping, str or Path
+            An earlier result, its document, or a file of its JSON or YAML output.
 
         Raises
         ------

@@ -64,12 +64,18 @@ def read_comparison(file: str) -> Comparison:
         If the file is not such a document.
     """
     try:
-        return Comparison.model_validate(read_document(file, Path(file).read_bytes()))
+        return comparison_in(file, read_document(file, Path(file).read_bytes()))
+    except OSError as error:
+        raise InputError(file, "", "", error.strerror or str(error)) from None
+
+
+def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:
+    """Validate the document of a comparison; errors call it `name`."""
+    try:
+        return Comparison.model_validate(document)
     except ValidationError as error:
         fault = error.errors()[0]
         field = ".".join(map(str, fault["loc"]))
         raise InputError(
-            file, "", field, f"not valid output of `kubestow compare -o json`: {fault['msg']}"
+            name, "", field, f"not valid output of `kubestow compare -o json`: {fault['msg']}"
         ) from None
-    except OSError as error:
-        raise InputError(file, "", "", error.strerror or str(error)) from None

@@ -117,6 +117,7 @@ def test_regressions_equal_those_of_the_command():
     Path("before.json").write_text(json.dumps(better))
     [line] = result.regressions(Path("before.json"))
     assert line.startswith("greedy: ")
+    assert result.regressions(better) == [line]
     assert f"regression: {line}\n" in run(f"compare {FILE} --workers 1 --fail-on-regression before.json")[1]
 
 
@@ -126,6 +127,7 @@ def test_regressions_require_a_comparison_of_the_same_round():
         (ks.compare("guard-service", workers=1), f"compares guard-service, not {FILE}"),
         (ks.compare(FILE, weight_by="cpu", workers=1), "requires weight_by cpu"),
         (result.optimal, "must be a result of compare"),
+        ({"tiers": []}, "not valid output of `kubestow compare -o json`"),
     ):
         with pytest.raises(ks.KubestowError, match=f"^earlier: .*{message}"):
             result.regressions(earlier)
