@@ -82,6 +82,8 @@ class Departures:
         if (key := (name, *fixed.items())) not in self._ascents:
             if (center := self._initial_duals(name, fixed, until)) is None:
                 return None
+            # Each tier keeps one master: earlier values of the fixed tiers seldom return.
+            self._ascents = {other: run for other, run in self._ascents.items() if other[0] != name}
             self._ascents[key] = self._ascend(center, name, fixed)
         params, run = self.params, self._ascents[key]
         master, least = run.master, params.least_box * self.weight

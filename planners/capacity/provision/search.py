@@ -164,6 +164,7 @@ class _Search:
             return
         master = self._small_enough(samples, most)
         if not relaxed.optimal and self._until.remaining > bounding_seconds:
+            self._begin("aggregate relaxation bound")
             until = self._until.reserving(self._trial_seconds).fraction(0.6 if master else 0.8)
             before, again = (
                 found.bounds,
