@@ -14,6 +14,7 @@ from ....framework.rules.eviction_units import units
 from ....framework.rules.movable import Movable, movable, quota_limits
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.recreated import with_replacements
+from ....models.memory import no_collection
 from ....models.progress import ProgressListener, unwatched
 
 if TYPE_CHECKING:
@@ -80,6 +81,7 @@ def moving(
     return moving_in(build_cluster(snapshot, watch), options, among, watch)
 
 
+@no_collection()
 def moving_in(
     before: Cluster,
     options: MoveOptions,

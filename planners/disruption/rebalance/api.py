@@ -91,8 +91,10 @@ def rebalance(
     problem = build_problem(round_.cluster, watch, round_.mobility)
     rule = _rule(round_, problem, watch)
     # For polishing, replaying and the caller's execution check, which scale like the work so far.
-    reserve = min(max(_WORDS_SHARE * options.time_limit, 3.5 * (monotonic() - start)), options.time_limit / 3)
+    setup = monotonic() - start
+    reserve = min(max(_WORDS_SHARE * options.time_limit, 3.5 * setup), options.time_limit / 3)
     limit = options.time_limit - reserve
+    polished = options.time_limit - max(2 * reserve / 3, 2 * setup)
     whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
     search = MoveSearch(problem, whole, progress, watch, start)
@@ -117,7 +119,7 @@ def rebalance(
         )
 
     def words() -> Rebalance:
-        until = Deadline(start if interrupted else start + limit + reserve / 3)
+        until = Deadline(start if interrupted else start + polished)
         plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, until)
         return Rebalance(
             instance=snapshot.name,
