@@ -14,6 +14,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.search import tier_search
 from kubestow.solver.search.local_search import LocalSearch
+from kubestow.solver.search.state import SearchState
 
 from .contest import Result, contest
 from .openb import trace
@@ -26,7 +27,7 @@ METHODS = {
     "local search": ("improve",),
     "compiled search": ("_refill",),
     "`add_up`": ("add_up",),
-    "`solve_subsets`": ("solve_subsets",),
+    "subsets of pods": ("bound_by_subsets",),
     "`relax`": ("relax",),
     "`pack`": ("pack_once", "pack"),
     "`count_nodes`": ("count_nodes",),
@@ -34,6 +35,7 @@ METHODS = {
     "domain relaxation": ("_relax_to_domains",),
     "`decompose_by_domain`": ("decompose_by_domain",),
     "`*_departures`": ("count_departures", "choose_departures"),
+    "`search_medium_model`": ("search_medium_model",),
     "`improve_*`": ("improve_briefly", "improve_small", "improve_to_the_end"),
     "CP-SAT on the full model": ("search_quickly", "search_for_a_share", "search_to_the_end"),
 }
@@ -51,7 +53,7 @@ ROUNDS: dict[str, Callable[[], Snapshot]] = {
     "shared GPUs": lambda: in_apps(trace(76, 1, "devices")),
     "racks": lambda: snapshot_of(racks(1, racks=16, gangs=30)),
     "gpu-burst": lambda: ks.generate("production", 1, nodes=200, situation="gpu-burst").snapshot,
-    "zone-loss": lambda: ks.generate("production", 1, nodes=200, situation="zone-loss").snapshot,
+    "zone-loss": lambda: ks.generate("production", 4, nodes=200, situation="zone-loss").snapshot,
 }
 
 # The share of a round's time below which a method is not turned off.
@@ -65,6 +67,7 @@ def _replaced(change: Callable[[int, Step], Step]) -> Iterator[None]:
     others = (
         (LocalSearch, "improve"),
         (LocalSearch, "_refill"),
+        (SearchState, "bound_by_subsets"),
         (tier_search, "share_out"),
         (tier_search.Search, "_relax_to_domains"),
     )
@@ -131,10 +134,10 @@ ABLATION = register(
         name="ablation",
         title="Ablation of the search methods",
         about="""
-Twelve rounds of up to 300 nodes (`benchmarks/ablation.py`) are solved in 8 s, and again without each
+Twelve rounds of up to 300 nodes (`benchmarks/ablation.py`) are solved in 15 s, and again without each
 [method](algorithms.md) that took over 2% of the time. A cell gives the first difference: in the plan, else in
 a bound, else in time. These are single runs, so a difference of one pod may be noise.""",
-        cases=tuple({"instance": name, "seconds": 8.0} for name in ROUNDS),
+        cases=tuple({"instance": name, "seconds": 15.0} for name in ROUNDS),
         quick=({"instance": "example", "seconds": 0.1},),
         measure=measure,
         fold=fold,
