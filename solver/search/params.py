@@ -20,7 +20,6 @@ class SearchParams:
     """A share is of the time left when its step begins. A limit is in seconds."""
 
     small_model: int = 1_200  # variables up to which one weighted sum is cheaper than a search per tier
-    medium_model: int = 6_000  # variables up to which the model is tried before a long local search
     huge_model: int = 60_000  # variables beyond which CP-SAT finds nothing in the whole model
     most_modelled: int = 500_000  # pod and device decisions beyond which a model takes gigabytes
     few_nodes: int = 4  # nodes up to which a neighbourhood is the whole model
@@ -68,6 +67,11 @@ class SearchParams:
     lns: LnsParams = LNS
     packing: PackingParams = PACKING
     columns: ColumnParams = COLUMNS
+
+    @property
+    def medium_model(self) -> int:
+        """Variables up to which the model is tried before a long local search."""
+        return 5 * self.small_model
 
     def last_sums(self, seconds: float) -> float:
         """Return the seconds for the final aggregate bounds of a round that lasts `seconds`."""

@@ -35,6 +35,7 @@ from kubestow.solver.plans.objective import valuate
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import follow, inadmissible
 from kubestow.solver.polish import reprieve
+from kubestow.solver.search.params import SearchParams
 
 TINY = (
     tiny,
@@ -55,6 +56,8 @@ TINY = (
 def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
     search_with(monkeypatch, quick_share=0.0, small_model=0)
     monkeypatch.setattr(Packing, "worthwhile", False)
+    if seed % 3 == 0:
+        monkeypatch.setattr(SearchParams, "medium_model", 10**6)
     snapshot = make(seed)
     if any(unsupported(build_cluster(snapshot))):
         pytest.skip("the profile is refused")

@@ -193,6 +193,15 @@ def test_soft_criteria_tie_where_they_are_preferred():
     assert groups_of(*objects, prefer="scores") == ONE
 
 
+@pytest.mark.parametrize("pods, split", [(4, False), (5, True)])
+def test_a_round_is_split_only_if_greedy_leaves_something_to_gain(pods, split, monkeypatch):
+    calls = []
+    monkeypatch.setattr("kubestow.solver.decomposition.search.find_parts", lambda *_: calls.append(1) or ())
+    nodes, waiting = pool("a", pods=pods - 1)
+    plan = solved(cluster(*nodes, waiting, pod("other").req(cpu="1")), APART)
+    assert (plan.status, bool(calls)) == ("OPTIMAL", split)
+
+
 def test_small_rounds_are_searched_as_a_whole():
     """Every part of a test's size is below what a search of its own is worth."""
     assert sum(part.weight for part in parts_of(cluster(*POOLS, A, B))) < LEAST
