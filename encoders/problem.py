@@ -69,6 +69,11 @@ class PodClass:
         """How many pods are pending in this class."""
         return len(self.pods)
 
+    @property
+    def placeable(self) -> int:
+        """An upper bound on its placed pods, even without any other pending pod."""
+        return min(self.size, int(self.limit.sum()))
+
 
 @dataclass(frozen=True, eq=False)
 class VictimClass:

@@ -35,7 +35,7 @@ def encode(ctx: Context) -> None:
         _asked(ctx)
     for level in ctx.problem.levels:
         classes = [c for c in ctx.problem.classes if c.priority == level]
-        most = sum(min(c.size, int(c.limit.sum())) for c in classes)
+        most = sum(c.placeable for c in classes)
         if ctx.problem.cluster.snapshot.weight_by:
             _weight(ctx, tiers.weight(level), classes)
         ctx.goal(tiers.scheduled(level), "max", ctx.placed(classes), most=most)

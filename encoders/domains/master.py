@@ -206,7 +206,7 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
     grouped = {cls.index for classes in asking(problem).values() for cls in classes}
     for cls in problem.classes:
         if cls.index not in grouped:
-            most = min(cls.size, int(cls.limit.sum()))
+            most = cls.placeable
             master.single[cls.priority] = master.single.get(cls.priority, 0) + most
     return master
 

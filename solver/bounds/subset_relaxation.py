@@ -56,7 +56,7 @@ class SubsetRelaxation:
         self._problem, self._new_solver = problem, new_solver
         self._families = [family for family in ENCODERS if family.built_in]
         self._class_of = {pod: cls for cls in problem.classes for pod in cls.pods}
-        self._placeable = [min(cls.size, int(cls.limit.sum())) for cls in problem.classes]
+        self._placeable = [cls.placeable for cls in problem.classes]
         self._solver: CpSolver | None = None
         self._known: dict[Hashable, _Progress] = {}
 

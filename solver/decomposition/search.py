@@ -99,6 +99,7 @@ def search_round(
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
+    # Out of time, one pass over the whole round is cheaper too.
     if not (deadline.expired or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
         parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
@@ -119,7 +120,7 @@ def search_round(
 
 def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> bool:
     """Whether an outcome places every placeable pod at no cost, so that splitting the round cannot pay."""
-    placeable = sum(min(cls.size, int(cls.limit.sum())) for cls in problem.classes)
+    placeable = sum(cls.placeable for cls in problem.classes)
     if prefer != "none" or outcome.victims or not outcome.admissible or len(outcome.placed) < placeable:
         return False
     return not valuate(problem.cluster, outcome, prefer).by_name()[FALLBACK]

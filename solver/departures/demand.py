@@ -108,7 +108,7 @@ class Demand:
 
 def demand_of(problem: Problem, scarce: Scarce, fixed: Mapping[str, int]) -> Demand:
     """Return the demand that the fixed `scheduled` tiers imply; levels without one are omitted."""
-    size = [min(cls.size, int(cls.limit.sum())) for cls in problem.classes]
+    size = [cls.placeable for cls in problem.classes]
     place = {priority: level for level, priority in enumerate(problem.levels)}
     level = [place[cls.priority] for cls in problem.classes]
     least = [min(max(fixed.get(tiers.scheduled(priority), 0), 0), 2**31) for priority in problem.levels]

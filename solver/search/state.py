@@ -222,7 +222,7 @@ class SearchState:
         if kept:
             most[tiers.KEPT] = 0
         for cls in self.problem.classes:
-            placed = min(cls.size, int(cls.limit.sum()))
+            placed = cls.placeable
             most[tiers.scheduled(cls.priority)] += placed
             if cls.pod in asked:
                 most[tiers.ASKED] = max(most[tiers.ASKED], min(placed, 1))
