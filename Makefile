@@ -88,24 +88,24 @@ format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff format .
 
 examples: $(STAMP) ## update the command output in the manual, and the Python reference
-	PYTHONPATH=tests $(BIN)/python -m support.manual
-	PYTHONPATH=tests $(BIN)/python -m support.walkthroughs
-	PYTHONPATH=tests $(BIN)/python -m support.python_reference
+	PYTHONPATH=tests $(BIN)/python -m support.docs.manual
+	PYTHONPATH=tests $(BIN)/python -m support.docs.walkthroughs
+	PYTHONPATH=tests $(BIN)/python -m support.docs.python_reference
 
 picture: $(STAMP) ## update the package diagram in docs/architecture.md
-	PYTHONPATH=tests $(BIN)/python -m support.import_graph --write
+	PYTHONPATH=tests $(BIN)/python -m support.docs.import_graph --write
 
 plugins: $(STAMP) ## bring the table of plugins in docs/reference/plugins.md up to date
-	PYTHONPATH=tests $(BIN)/python -m support.plugin_table --write
+	PYTHONPATH=tests $(BIN)/python -m support.docs.plugin_table --write
 
 families: $(STAMP) ## bring the generator parameters in docs/reference/generators.md up to date
-	PYTHONPATH=tests $(BIN)/python -m support.family_table --write
+	PYTHONPATH=tests $(BIN)/python -m support.docs.family_table --write
 
 release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
-	PYTHONPATH=tests $(BIN)/python -m support.release_tables --write
+	PYTHONPATH=tests $(BIN)/python -m support.docs.release_tables --write
 
 report-pictures: $(STAMP) ## update the screenshots in docs/report.md (Chromium)
-	PYTHONPATH=tests $(BIN)/python -m support.report_pictures
+	PYTHONPATH=tests $(BIN)/python -m support.docs.report_pictures
 
 bench: $(STAMP) ## measure everything (resumable) and write docs/benchmarks.md
 	$(INSTALL) --no-build-isolation --editable '.[bench]'

@@ -49,7 +49,7 @@ The files of tests that solve many seeded rounds, with all of them: a run of the
 of each sweep. A file in which a test fails ends the run with pytest's own words. Processor time is that of
 pytest and of what it starts.""",
         cases=tuple({"file": file} for file in swept()),
-        quick=({"file": "promises/test_affinity.py"},),
+        quick=({"file": "properties/test_affinity.py"},),
         measure=measure,
         columns=(
             Column("file", "{file}"),

@@ -4,7 +4,7 @@ import math
 from dataclasses import replace
 
 import pytest
-from support.ecosystem import nodes, obj, pods
+from support.builders.ecosystem import nodes, obj, pods
 
 from kubestow.api import legacy
 from kubestow.commands.inputs import notes_of, with_notes

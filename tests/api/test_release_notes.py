@@ -1,7 +1,7 @@
 """Alpha gates, and notes on gang rules that are not modelled."""
 
 import pytest
-from support.ecosystem import nodes, obj, solve, template
+from support.builders.ecosystem import nodes, obj, solve, template
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster

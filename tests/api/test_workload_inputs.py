@@ -3,8 +3,8 @@
 import json
 
 import pytest
-from support.lifecycle import USES_GPU, ZONE, cluster, gpus, manifest, spread
-from support.what_if import node, pod, workload
+from support.builders.lifecycle import USES_GPU, ZONE, cluster, gpus, manifest, spread
+from support.builders.what_if import node, pod, workload
 
 import kubestow as ks
 

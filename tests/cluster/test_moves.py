@@ -15,7 +15,7 @@ from support.control_plane.objects import (
     resource,
     workload,
 )
-from support.lossy_kubectl import lossy_kubectl
+from support.fakes.lossy_kubectl import lossy_kubectl
 
 
 def test_a_drain_that_needs_steering_with_the_documented_role_and_lost_responses(cluster):

@@ -3,7 +3,7 @@
 import json
 from random import Random
 
-from support import ecosystem
+from support.builders import ecosystem
 from support.control_plane.client import until
 from support.control_plane.objects import bare, documented_role, node
 

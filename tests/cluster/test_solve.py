@@ -5,7 +5,7 @@ import re
 import pytest
 from support.control_plane.client import until
 from support.control_plane.objects import DISK, GPU, bare, gpu, node, resource, workload
-from support.lossy_kubectl import lossy_kubectl
+from support.fakes.lossy_kubectl import lossy_kubectl
 from support.paths import ROOT
 
 

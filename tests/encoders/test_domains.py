@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 from ortools.sat.python import cp_model
-from support.builders import cluster, composite, group, node, pod
+from support.builders.core import cluster, composite, group, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.domains.group_types import _Shapes

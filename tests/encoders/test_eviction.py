@@ -4,8 +4,8 @@ from dataclasses import dataclass, field
 
 import pytest
 from ortools.sat.python import cp_model
-from support.builders import budget, cluster, node, pod
-from support.engines import admits
+from support.builders.core import budget, cluster, node, pod
+from support.oracle.feasibility import admits
 
 from kubestow.encoders import encode
 from kubestow.encoders.build import build_problem

@@ -3,8 +3,8 @@
 from itertools import count, product
 
 import pytest
-from support.builders import cluster, node, pod
-from support.engines import admits
+from support.builders.core import cluster, node, pod
+from support.oracle.feasibility import admits
 from support.oracle.valuation import fallback_excess
 
 from kubestow.framework.build import build_cluster

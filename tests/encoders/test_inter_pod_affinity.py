@@ -1,10 +1,10 @@
 """Required affinity and anti-affinity, for the filter InterPodAffinity and for the model.
 
-Where orders and evictions matter the rows are in tests/promises."""
+Where orders and evictions matter the rows are in tests/properties."""
 
 import pytest
-from support.builders import cluster, namespace, node, pod
-from support.engines import Case, both_engines
+from support.builders.core import cluster, namespace, node, pod
+from support.oracle.feasibility import Case, both_engines
 
 web = pod("p").label(app="web")
 other = pod("q").label(app="web")

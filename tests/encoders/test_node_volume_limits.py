@@ -1,9 +1,9 @@
 """What a node attaches, for the filter NodeVolumeLimits and for its rows in the model."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.engines import Case, admits, both_engines
-from support.storage import MAKE, attachment, bound, claim, csi_driver, csi_node
+from support.builders.core import cluster, node, pod
+from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node
+from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
 

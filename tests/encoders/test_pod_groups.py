@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from itertools import product
 
 import pytest
-from support.builders import cluster, group, node, pod, workload
-from support.engines import admits
+from support.builders.core import cluster, group, node, pod, workload
+from support.oracle.feasibility import admits
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.group_rules import faults_of_groups

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.import_graph import graph, room_of
+from support.docs.import_graph import graph, room_of
 
 import kubestow.encoders
 import kubestow.encoders.preferences

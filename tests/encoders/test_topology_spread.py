@@ -1,10 +1,10 @@
 """Hard topology spread, for the filter PodTopologySpread and for the model.
 
-Where orders and evictions matter the rows are in tests/promises."""
+Where orders and evictions matter the rows are in tests/properties."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.engines import Case, both_engines
+from support.builders.core import cluster, node, pod
+from support.oracle.feasibility import Case, both_engines
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.topology_spread import spread_groups

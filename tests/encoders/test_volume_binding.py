@@ -1,9 +1,9 @@
 """Volumes to bind, for the filter VolumeBinding and for the flow of volumes in the model."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.engines import Case, admits, both_engines, by_filter
-from support.storage import MAKE, WAIT, bound, claim, csi_driver, free, storage_class, volume
+from support.builders.core import cluster, node, pod
+from support.builders.storage import MAKE, WAIT, bound, claim, csi_driver, free, storage_class, volume
+from support.oracle.feasibility import Case, admits, both_engines, by_filter
 
 from kubestow.framework.build import build_cluster
 

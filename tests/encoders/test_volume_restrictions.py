@@ -1,9 +1,9 @@
 """Disks and ReadWriteOncePod claims, for the filter VolumeRestrictions and for its rows in the model."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.engines import Case, admits, both_engines
-from support.storage import MAKE, bound, claim
+from support.builders.core import cluster, node, pod
+from support.builders.storage import MAKE, bound, claim
+from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
 

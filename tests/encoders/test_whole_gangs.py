@@ -3,8 +3,8 @@
 from random import Random
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.proof import check_optimal
+from support.assertions.plans import check_optimal
+from support.builders.core import cluster, group, node, pod
 
 from kubestow.encoders import pod_groups
 from kubestow.encoders.build import build_problem

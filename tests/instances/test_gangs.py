@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.ecosystem import (
+from support.builders.ecosystem import (
     BLOCK,
     HOST,
     KUEUE,

@@ -4,7 +4,7 @@ import json
 
 import pytest
 import yaml
-from support.ecosystem import obj, solve
+from support.builders.ecosystem import obj, solve
 
 import kubestow
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support.ecosystem import KUEUE, RACK, nodes, obj, queue, solve, template
+from support.builders.ecosystem import KUEUE, RACK, nodes, obj, queue, solve, template
 
 from kubestow.api.saving import save_snapshot
 from kubestow.instances.anonymous.secrets import without_secrets

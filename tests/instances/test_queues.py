@@ -3,8 +3,8 @@
 import json
 
 import pytest
-from support.ecosystem import HOST, KUEUE, kueue, nodes, obj, pods, queue, solve, template
-from support.quota_rounds import (
+from support.builders.ecosystem import HOST, KUEUE, kueue, nodes, obj, pods, queue, solve, template
+from support.generators.quotas import (
     ANY_FLAVOR,
     cluster_queue,
     cpu_pod,

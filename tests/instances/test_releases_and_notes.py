@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
-from support.ecosystem import HOST, RACK, nodes, obj, pod_set, pods, solve, template, workload
+from support.builders.ecosystem import HOST, RACK, nodes, obj, pod_set, pods, solve, template, workload
 
 import kubestow
 from kubestow.framework.events.changes import pod_events

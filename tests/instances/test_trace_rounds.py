@@ -4,8 +4,8 @@ import hashlib
 import tracemalloc
 
 import pytest
+from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 from support.paths import EXTERNAL_DATA
-from support.traces import CRON_JOB, DEPLOYMENT, START, event, pod, written
 
 from kubestow.instances.scenarios.cluster import ClusterSource
 from kubestow.instances.trace_rounds import objects_at, round_of, scan

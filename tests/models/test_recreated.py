@@ -1,9 +1,9 @@
 """Pods as their controllers make them again."""
 
-from support.builders import NOW, cluster, pod
-from support.devices import claim as device_claim
-from support.devices import template, user
-from support.storage import claim as volume_claim
+from support.builders.core import NOW, cluster, pod
+from support.builders.devices import claim as device_claim
+from support.builders.devices import template, user
+from support.builders.storage import claim as volume_claim
 
 from kubestow.models.lifecycle.recreated import with_replacements
 

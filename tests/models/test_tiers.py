@@ -1,10 +1,10 @@
 """Which way a tier is better: as the plans of every kind of round have it."""
 
 import pytest
-from support.device_rounds import tiny_mixed
-from support.group_rounds import tiny_groups
-from support.guard_rounds import tiny_guards
-from support.strategies import tiny
+from support.generators.devices import tiny_mixed
+from support.generators.groups import tiny_groups
+from support.generators.guards import tiny_guards
+from support.generators.rounds import tiny
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.preferences import PREFERENCE_VALUES

@@ -3,7 +3,7 @@
 from random import Random
 
 import pytest
-from support.lifecycle import (
+from support.builders.lifecycle import (
     EPHEMERAL,
     FAST,
     HOST,
@@ -22,9 +22,9 @@ from support.lifecycle import (
     replicas,
     spread,
 )
-from support.simulating import Run
+from support.builders.what_if import budget, node, priority_class, workload
+from support.runners.simulation import Run
 from support.sweeps import few_or_all
-from support.what_if import budget, node, priority_class, workload
 
 import kubestow
 from kubestow.models.inputs.scenario import Drain, Scenario, TimedEvent

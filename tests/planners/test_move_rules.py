@@ -1,7 +1,7 @@
 """The move rules, in `drain` and `rebalance` alike. Zone x is to be emptied into zone y."""
 
 import pytest
-from support.lifecycle import (
+from support.builders.lifecycle import (
     HOST,
     MEMBER,
     ONE_GPU,
@@ -17,7 +17,7 @@ from support.lifecycle import (
     replicas,
     spread,
 )
-from support.what_if import budget, node, pod, workload
+from support.builders.what_if import budget, node, pod, workload
 
 import kubestow
 from kubestow.encoders.build import build_problem

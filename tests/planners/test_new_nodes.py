@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from support.lifecycle import (
+from support.builders.lifecycle import (
     ZONE,
     affinity,
     cluster,
@@ -12,7 +12,7 @@ from support.lifecycle import (
     offers,
     replicas,
 )
-from support.what_if import node, pod, workload
+from support.builders.what_if import node, pod, workload
 
 import kubestow
 

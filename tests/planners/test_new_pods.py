@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from support.lifecycle import (
+from support.builders.lifecycle import (
     EPHEMERAL,
     FAST,
     KATA,
@@ -20,8 +20,8 @@ from support.lifecycle import (
     replicas,
     spread,
 )
-from support.simulating import Run
-from support.what_if import changed, node, pod, priority_class, workload
+from support.builders.what_if import changed, node, pod, priority_class, workload
+from support.runners.simulation import Run
 
 import kubestow
 from kubestow.models.inputs.scenario import Scenario

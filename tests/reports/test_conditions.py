@@ -1,8 +1,8 @@
 """A verdict that an unmodelled rule could overturn says so in its headline and its document."""
 
 import pytest
-from support.ecosystem import nodes, obj, solve
-from support.quota_rounds import ANY_FLAVOR, cluster_queue, cpu_pod, kueue_job
+from support.builders.ecosystem import nodes, obj, solve
+from support.generators.quotas import ANY_FLAVOR, cluster_queue, cpu_pod, kueue_job
 
 import kubestow
 from kubestow.instances.manifests import snapshot_of

@@ -1,8 +1,8 @@
 """Who is where after a round: the facts of the picture."""
 
 import pytest
-from support.builders import KEYS, cluster, group, node, pod
-from support.devices import (
+from support.builders.core import KEYS, cluster, group, node, pod
+from support.builders.devices import (
     alternative,
     claim,
     device_class,
@@ -15,7 +15,7 @@ from support.devices import (
     user,
     zone,
 )
-from support.grouped import rack
+from support.runners.groups import rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InputError

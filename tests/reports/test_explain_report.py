@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from support.builders import budget, cluster, group, node, pod
+from support.builders.core import budget, cluster, group, node, pod
 
 import kubestow
 from kubestow.cli import main

@@ -1,7 +1,7 @@
 """Figures for papers: which one is drawn of what, and that it has the numbers of its document."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError

@@ -1,7 +1,7 @@
 """What `--verbose` tells."""
 
 import pytest
-from support.builders import budget, cluster, node, pod
+from support.builders.core import budget, cluster, node, pod
 
 from kubestow.models.plan import Plan
 from kubestow.reports import narration

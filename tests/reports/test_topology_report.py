@@ -6,9 +6,9 @@ import json
 import pytest
 from click.testing import CliRunner
 from rich.console import Console
-from support.builders import cluster, group, manifest, node, pod
-from support.devices import claim, device_class, gpu, slice_, slice_on, user
-from support.grouped import rack
+from support.builders.core import cluster, group, manifest, node, pod
+from support.builders.devices import claim, device_class, gpu, slice_, slice_on, user
+from support.runners.groups import rack
 
 from kubestow.cli import main
 from kubestow.instances import catalogue

@@ -3,7 +3,7 @@
 import io
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade

@@ -1,7 +1,7 @@
 """Which pods have rows, what stands beside their names, and what many messages have in common."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.models.selector_text import parse_selector
 from kubestow.reports.view import EVERYTHING, View

@@ -2,7 +2,7 @@
 
 import io
 
-from support.what_if import changed, cluster, node, pod
+from support.builders.what_if import changed, cluster, node, pod
 
 from kubestow.models.results.what_if import WhatIf
 from kubestow.planners.comparison.what_if import what_if

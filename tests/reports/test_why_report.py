@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from support.builders import cluster, group, node, pod
-from support.why_rounds import OPTIONS
+from support.builders.core import cluster, group, node, pod
+from support.generators.why import OPTIONS
 
 import kubestow
 from kubestow.cli import main

@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from support.builders import NOW
+from support.builders.core import NOW
 
 from kubestow.framework.queue.clock import SECOND, VirtualClock
 from kubestow.models.inputs.scenario import Scenario

@@ -3,8 +3,8 @@
 import json
 
 import pytest
-from support.ecosystem import BLOCK, RACK, job, nodes, obj, pod_set, pods, queue, template, workload
-from support.quota_rounds import ANY_FLAVOR, cluster_queue, kueue_job
+from support.builders.ecosystem import BLOCK, RACK, job, nodes, obj, pod_set, pods, queue, template, workload
+from support.generators.quotas import ANY_FLAVOR, cluster_queue, kueue_job
 
 import kubestow
 

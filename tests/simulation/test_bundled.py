@@ -1,7 +1,7 @@
 """The bundled scenarios: each does what its story tells."""
 
 import pytest
-from support.simulating import Run, bundled
+from support.runners.simulation import Run, bundled
 
 from kubestow.instances import scenarios
 

@@ -1,7 +1,7 @@
 """DaemonSets put a pod on every node that takes it."""
 
 import pytest
-from support.simulating import Run, scenario
+from support.runners.simulation import Run, scenario
 
 AGENT = """
   - apiVersion: apps/v1

@@ -1,7 +1,7 @@
 """KEP-4664 in time: what the eviction API answers, and what the scheduler makes of it."""
 
 import pytest
-from support.simulating import Run, scenario
+from support.runners.simulation import Run, scenario
 
 HEAD = """
 kind: Scenario

@@ -1,7 +1,7 @@
 """KEP-3990 in time, at the second: the five worked timelines."""
 
 import pytest
-from support.simulating import Run, bundled, scenario
+from support.runners.simulation import Run, bundled, scenario
 
 CLUSTER = """
 kind: Scenario

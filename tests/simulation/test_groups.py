@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import NOW
-from support.builders import node as build_node
-from support.builders import pod as build_pod
-from support.simulating import Run, overfull, scenario
+from support.builders.core import NOW
+from support.builders.core import node as build_node
+from support.builders.core import pod as build_pod
+from support.runners.simulation import Run, overfull, scenario
 from support.sweeps import few_or_all
 
 from kubestow.models.errors import InputError

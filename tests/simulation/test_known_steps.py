@@ -5,8 +5,8 @@ from contextlib import ExitStack, contextmanager
 from unittest.mock import patch
 
 import pytest
-from support.builders import NOW, node, pod
-from support.simulating import Run, bundled
+from support.builders.core import NOW, node, pod
+from support.runners.simulation import Run, bundled
 
 from kubestow.framework.queue.handlers import EventHandlers
 from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Scenario, TimedEvent

@@ -1,7 +1,7 @@
 """Whose pods are whose: by group, kind, name and uid; pods of unknown owners stay."""
 
 import pytest
-from support.simulating import Run, scenario
+from support.runners.simulation import Run, scenario
 
 NODE = (
     "  - {apiVersion: v1, kind: Node, metadata: {name: n-1}, status: {allocatable: {cpu: '9', pods: '9'}}}\n"

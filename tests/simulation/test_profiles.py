@@ -1,7 +1,7 @@
 """Profiles with plugins off, through time."""
 
 import pytest
-from support.simulating import Run, scenario
+from support.runners.simulation import Run, scenario
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import NOW, node, pod
-from support.simulating import Run, bundled
+from support.builders.core import NOW, node, pod
+from support.runners.simulation import Run, bundled
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.cycle import find_node

@@ -1,6 +1,6 @@
 """The worked timeline of the queue: backoff, an early pop, a node that wakes the pod."""
 
-from support.simulating import Run, scenario
+from support.runners.simulation import Run, scenario
 
 TEXT = """
 kind: Scenario

@@ -1,8 +1,8 @@
 """Equal pods take the same slots of the index one after another; forks of it stay as they are."""
 
 import pytest
-from support.builders import NOW, node, pod
-from support.simulating import Run
+from support.builders.core import NOW, node, pod
+from support.runners.simulation import Run
 
 from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Put, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot

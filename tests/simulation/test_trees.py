@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, composite, group
-from support.builders import node as build_node
-from support.builders import pod as build_pod
-from support.simulating import Run, overfull
+from support.builders.core import cluster, composite, group
+from support.builders.core import node as build_node
+from support.builders.core import pod as build_pod
+from support.runners.simulation import Run, overfull
 from support.sweeps import few_or_all
 
 from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent

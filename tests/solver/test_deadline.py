@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster, node, pod
-from support.search_params import only_methods
-from support.strategies import small
+from support.builders.core import cluster, node, pod
+from support.generators.rounds import small
+from support.runners.search_params import only_methods
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import packing

@@ -1,9 +1,9 @@
 """What a search knew when: every point is true of its moment, and the last one is what the plan says."""
 
 import pytest
-from support.apart import APART, WHOLE
-from support.builders import cluster, node, pod
-from support.proof import OPTIONS
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
+from support.runners.decomposition import APART, WHOLE
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Plan, Tier

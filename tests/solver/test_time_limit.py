@@ -5,14 +5,14 @@ from itertools import count
 from random import Random
 
 import pytest
-from support.device_rounds import small_mixed
-from support.group_rounds import small_groups
-from support.kernels import compiled
-from support.proof import OPTIONS
-from support.search_params import cp_sat_not_first, search_with
-from support.strategies import small
+from support.assertions.plans import OPTIONS
+from support.generators.devices import small_mixed
+from support.generators.groups import small_groups
+from support.generators.rounds import small
+from support.generators.volumes import small_volumes
+from support.runners.kernels import compiled
+from support.runners.search_params import cp_sat_not_first, search_with
 from support.sweeps import few_or_all
-from support.volume_rounds import small_volumes
 
 from kubestow.encoders import Context, encode
 from kubestow.encoders.build import build_problem

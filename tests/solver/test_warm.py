@@ -4,8 +4,8 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-from support.builders import budget, cluster, group, node, pod
-from support.proof import OPTIONS
+from support.assertions.plans import OPTIONS
+from support.builders.core import budget, cluster, group, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind

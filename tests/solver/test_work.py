@@ -3,7 +3,7 @@
 from itertools import count
 
 import pytest
-from support.search_params import search_with
+from support.runners.search_params import search_with
 
 import kubestow as ks
 from kubestow.instances.generators.generated import deployments

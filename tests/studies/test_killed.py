@@ -7,9 +7,9 @@ import sys
 import time
 
 import pytest
-from support.noting import Noting
+from support.builders.traces import event, openb_tables, pod, written
+from support.fakes.study_runs import Noting
 from support.sweeps import few_or_all
-from support.traces import event, openb_tables, pod, written
 
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.execute import execute

@@ -2,8 +2,8 @@
 
 import orjson
 import pytest
+from support.builders.traces import DEPLOYMENT, START, event, openb_tables, pod, written
 from support.paths import EXTERNAL_DATA
-from support.traces import DEPLOYMENT, START, event, openb_tables, pod, written
 
 from kubestow.models.errors import InputError
 from kubestow.studies.plan import plan_of

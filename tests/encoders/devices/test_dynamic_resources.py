@@ -5,8 +5,8 @@ wherever the model says that devices suffice.
 """
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.devices import (
+from support.builders.core import cluster, group, node, pod
+from support.builders.devices import (
     alternative,
     claim,
     device_class,
@@ -20,7 +20,7 @@ from support.devices import (
     user,
     zone,
 )
-from support.engines import Case, admits, both_engines
+from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
 

@@ -1,8 +1,18 @@
 """Where counting devices of a kind is not enough."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.devices import alternative, claim, device_class, first_of, gpu, model, request, slice_on, user
+from support.builders.core import cluster, node, pod
+from support.builders.devices import (
+    alternative,
+    claim,
+    device_class,
+    first_of,
+    gpu,
+    model,
+    request,
+    slice_on,
+    user,
+)
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.dra import problem as device_problem

@@ -4,10 +4,10 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, node, pod
-from support.devices import device_class, gpu, slice_on
+from support.builders.core import cluster, node, pod
+from support.builders.devices import device_class, gpu, slice_on
+from support.generators.rounds import Size, generate
 from support.paths import DATA
-from support.strategies import Size, generate
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import loads

@@ -5,10 +5,10 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import budget, cluster, node, pod
+from support.builders.core import budget, cluster, node, pod
+from support.builders.storage import bound, csi_node
+from support.generators.rounds import SMALL, Size, generate
 from support.paths import DATA
-from support.storage import bound, csi_node
-from support.strategies import SMALL, Size, generate
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import runtime

@@ -1,8 +1,8 @@
 """Pods of one kind fit on the same nodes: those of a class, and those whose claims ask for the same."""
 
 import pytest
-from support.builders import cluster, node
-from support.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.core import cluster, node
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.kinds import kind_of

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import budget, node, pod
-from support.filtering import Look, pass_over, profile
+from support.builders.core import budget, node, pod
+from support.runners.filters import Look, pass_over, profile
 
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.rules.budgets import budgets_of

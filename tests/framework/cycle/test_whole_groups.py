@@ -1,7 +1,7 @@
 """Groups that are evicted whole, where a single pod preempts by the rules of 1.37."""
 
 import pytest
-from support.builders import budget, cluster, composite, group, node, pod
+from support.builders.core import budget, cluster, composite, group, node, pod
 
 from kubestow.solver.api import solve_greedy
 

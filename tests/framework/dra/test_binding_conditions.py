@@ -1,10 +1,10 @@
 """Claims whose devices bind under conditions (KEP-5007): what a round sees of it."""
 
 import pytest
-from support.builders import ago, cluster, node
-from support.devices import allocated, claim, device_class, gpu, request, slice_on, user
-from support.filtering import pass_over
-from support.proof import check_optimal
+from support.assertions.plans import check_optimal
+from support.builders.core import ago, cluster, node
+from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
+from support.runners.filters import pass_over
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 

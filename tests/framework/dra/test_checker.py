@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster, node
-from support.devices import (
+from support.builders.core import cluster, node
+from support.builders.devices import (
     DRIVER,
     alternative,
     claim,

@@ -1,8 +1,8 @@
 """What placing, removing and taking back pods does to claims."""
 
 import pytest
-from support.builders import cluster, group, node
-from support.devices import DRIVER, claim, device_class, gpu, request, slice_on, user
+from support.builders.core import cluster, group, node
+from support.builders.devices import DRIVER, claim, device_class, gpu, request, slice_on, user
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for

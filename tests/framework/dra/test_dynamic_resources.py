@@ -1,8 +1,8 @@
 """The plugin in whole cycles: what pods get one after another, and what is said where they get nothing."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.devices import (
+from support.builders.core import cluster, node, pod
+from support.builders.devices import (
     allocated,
     alternative,
     claim,
@@ -15,7 +15,7 @@ from support.devices import (
     user,
     zone,
 )
-from support.filtering import Look, pass_over
+from support.runners.filters import Look, pass_over
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.trace import trace

@@ -1,9 +1,9 @@
 """Extended resources that devices serve: what pod `p` gets, and what NodeResourcesFit leaves to devices."""
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.devices import allocated, claim, device_class, gpu, request, slice_on, user
-from support.filtering import Look, pass_over
+from support.builders.core import cluster, group, node, pod
+from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
+from support.runners.filters import Look, pass_over
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.extended import class_by_resource

@@ -1,9 +1,9 @@
 """Attributes with several values (KEP-5491): what pod `p` gets on node `a`, and where two pods may stand."""
 
 import pytest
-from support.builders import cluster, node
-from support.devices import DRIVER, allocated, claim, device_class, gpu, request, slice_on, user
-from support.engines import Case, both_engines
+from support.builders.core import cluster, node
+from support.builders.devices import DRIVER, allocated, claim, device_class, gpu, request, slice_on, user
+from support.oracle.feasibility import Case, both_engines
 
 from kubestow.framework.dra.checker_view import ServedDevices
 

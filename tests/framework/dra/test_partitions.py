@@ -1,8 +1,8 @@
 """Counters that devices share, in both layouts; taints; shared capacity: what pod `p` gets on node `a`."""
 
 import pytest
-from support.builders import cluster, node
-from support.devices import (
+from support.builders.core import cluster, node
+from support.builders.devices import (
     DRIVER,
     allocated,
     claim,
@@ -15,7 +15,7 @@ from support.devices import (
     taint_rule,
     user,
 )
-from support.filtering import pass_over
+from support.runners.filters import pass_over
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.state import ClaimState

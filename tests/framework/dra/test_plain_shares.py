@@ -6,9 +6,19 @@ from fractions import Fraction
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, node
-from support.devices import DRIVER, claim, device_class, first_of, gpu, model, request, slice_on, user
-from support.devices import alternative as other
+from support.builders.core import cluster, node
+from support.builders.devices import (
+    DRIVER,
+    claim,
+    device_class,
+    first_of,
+    gpu,
+    model,
+    request,
+    slice_on,
+    user,
+)
+from support.builders.devices import alternative as other
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index

@@ -1,9 +1,9 @@
 """Which claims a pod has, and why it may have to wait for them."""
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.devices import claim, device_class, gpu, request, slice_on, user
-from support.filtering import Look, written
+from support.builders.core import cluster, group, node, pod
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.runners.filters import Look, written
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index

@@ -3,9 +3,9 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, node
-from support.devices import allocated, claim, device_class, gpu, request, slice_, slice_on, user
-from support.filtering import Look, pass_over, written
+from support.builders.core import cluster, node
+from support.builders.devices import allocated, claim, device_class, gpu, request, slice_, slice_on, user
+from support.runners.filters import Look, pass_over, written
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.checker_view import ServedDevices

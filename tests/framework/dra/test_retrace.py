@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from support.device_rounds import tiny_devices, tiny_mixed
+from support.generators.devices import tiny_devices, tiny_mixed
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for

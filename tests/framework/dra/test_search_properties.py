@@ -9,8 +9,8 @@ from itertools import chain, combinations, permutations, product
 import pytest
 from hypothesis import given, note, settings
 from hypothesis import strategies as st
-from support.builders import cluster, node, pod
-from support.devices import (
+from support.builders.core import cluster, node, pod
+from support.builders.devices import (
     DRIVER,
     alternative,
     claim,

@@ -1,8 +1,8 @@
 """From changes to events, and which registrations an event meets."""
 
 import pytest
-from support.builders import namespace, node, pod
-from support.changing import built, events
+from support.builders.changes import built, events
+from support.builders.core import namespace, node, pod
 
 from kubestow.framework.events.changes import occurrences
 from kubestow.framework.events.events import (

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from support.builders import pod
+from support.builders.core import pod
 
 from kubestow.framework.hints.verdicts import judge
 from kubestow.models.inputs.recordings import HintCase

@@ -1,7 +1,7 @@
 """What wakes the members of a group that waits for members, or for its object."""
 
 import pytest
-from support.builders import composite, group, node, pod
+from support.builders.core import composite, group, node, pod
 
 from kubestow.framework.hints.verdicts import judge
 from kubestow.models.inputs.recordings import HintCase

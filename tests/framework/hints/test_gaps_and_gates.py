@@ -1,8 +1,8 @@
 """What the hints overlook upstream, and what they ignore with a gate off."""
 
 import pytest
-from support.builders import node, pod
-from support.changing import Queue, hint
+from support.builders.changes import Queue, hint
+from support.builders.core import node, pod
 
 from kubestow.models.kubernetes.controllers import Service
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from support.builders import cluster, composite, group, node, pod
+from support.builders.core import cluster, composite, group, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.group_rules import (

@@ -1,7 +1,7 @@
 """What of the free amounts the workload cannot use."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.fragmentation import fragmentation

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import composite, group, node, pod
-from support.grouped import Grouped
+from support.builders.core import composite, group, node, pod
+from support.runners.groups import Grouped
 
 from kubestow.framework.measures.group_rules import faults_of_groups, placements_of
 

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import namespace, node, pod
-from support.filtering import Look, pass_over, profile
+from support.builders.core import namespace, node, pod
+from support.runners.filters import Look, pass_over, profile
 
 AFFINITY = "UAU InterPodAffinity: node(s) didn't match pod affinity rules"
 ANTI = "U InterPodAffinity: node(s) didn't match pod anti-affinity rules"

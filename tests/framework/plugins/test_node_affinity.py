@@ -1,6 +1,6 @@
 import pytest
-from support.builders import cluster, node, pod
-from support.filtering import Look, pass_over, profile
+from support.builders.core import cluster, node, pod
+from support.runners.filters import Look, pass_over, profile
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for

@@ -1,8 +1,8 @@
 import pytest
-from support.builders import cluster, node, pod
-from support.changing import hint
-from support.filtering import Look
-from support.proof import check_optimal
+from support.assertions.plans import check_optimal
+from support.builders.changes import hint
+from support.builders.core import cluster, node, pod
+from support.runners.filters import Look
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError

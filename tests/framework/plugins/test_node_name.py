@@ -1,5 +1,5 @@
-from support.builders import cluster, node, pod
-from support.filtering import Look
+from support.builders.core import cluster, node, pod
+from support.runners.filters import Look
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.plugins.node_name import REASON, NodeName

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look
+from support.builders.core import node, pod
+from support.runners.filters import Look
 
 TAKEN = {"a": "U NodePorts: node(s) didn't have free ports for the requested pod ports"}
 

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look, profile
+from support.builders.core import node, pod
+from support.runners.filters import Look, profile
 
 GPU = "example.com/gpu"
 THREE = profile(

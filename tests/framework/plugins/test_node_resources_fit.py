@@ -1,6 +1,6 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look, pass_over, profile
+from support.builders.core import node, pod
+from support.runners.filters import Look, pass_over, profile
 
 from kubestow.framework.plugins.node_resources_fit import shape_table
 from kubestow.models.errors import KubestowError

@@ -1,7 +1,7 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look, pass_over
-from support.storage import MAKE, attachment, bound, claim, csi_driver, csi_node, volume
+from support.builders.core import node, pod
+from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node, volume
+from support.runners.filters import Look, pass_over
 
 FULL = "U NodeVolumeLimits: node(s) exceed max volume count"
 EBS = "kubernetes.io/aws-ebs"

@@ -1,8 +1,8 @@
 from random import Random
 
 import pytest
-from support.builders import budget, key, node, pod
-from support.filtering import Look, pass_over, profile
+from support.builders.core import budget, key, node, pod
+from support.runners.filters import Look, pass_over, profile
 
 from kubestow.framework.plugins import pod_topology_spread
 from kubestow.framework.rules.spread import hard_constraints, soft_constraints

@@ -1,7 +1,18 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look, pass_over
-from support.storage import MAKE, NOW, WAIT, bound, claim, csi_driver, csi_node, free, storage_class, volume
+from support.builders.core import node, pod
+from support.builders.storage import (
+    MAKE,
+    NOW,
+    WAIT,
+    bound,
+    claim,
+    csi_driver,
+    csi_node,
+    free,
+    storage_class,
+    volume,
+)
+from support.runners.filters import Look, pass_over
 
 from kubestow.models.kubernetes.storage import PersistentVolume
 

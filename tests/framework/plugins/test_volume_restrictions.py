@@ -1,7 +1,7 @@
 import pytest
-from support.builders import node, pod
-from support.filtering import Look, pass_over
-from support.storage import WAIT, bound, claim, volume
+from support.builders.core import node, pod
+from support.builders.storage import WAIT, bound, claim, volume
+from support.runners.filters import Look, pass_over
 
 DISK = "U VolumeRestrictions: node(s) had no available disk"
 CLAIM = "PersistentVolumeClaim with ReadWriteOncePod access mode"

@@ -1,7 +1,7 @@
 import pytest
-from support.builders import KEYS, node, pod
-from support.filtering import Look
-from support.storage import MAKE, NOW, WAIT, bound, claim
+from support.builders.core import KEYS, node, pod
+from support.builders.storage import MAKE, NOW, WAIT, bound, claim
+from support.runners.filters import Look
 
 OLD_ZONE = "failure-domain.beta.kubernetes.io/zone"
 ELSEWHERE = "UAU VolumeZone: node(s) had no available volume zone"

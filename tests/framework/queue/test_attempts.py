@@ -1,8 +1,8 @@
 """The life of a pod in the queue: in, popped, failed, waiting, backing off, in again."""
 
 import pytest
-from support.builders import node, pod
-from support.changing import Queue
+from support.builders.changes import Queue
+from support.builders.core import node, pod
 
 from kubestow.framework.queue.clock import SECOND
 

@@ -3,8 +3,8 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, composite, group, node, pod
-from support.tree_table import TREES
+from support.builders.core import cluster, composite, group, node, pod
+from support.builders.group_trees import TREES
 
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.group_trees import GroupTrees

@@ -3,8 +3,8 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from support.builders import node, pod
-from support.changing import Queue, built, with_uid
+from support.builders.changes import Queue, built, with_uid
+from support.builders.core import node, pod
 
 from kubestow.framework.events.changes import Occurrence, occurrences
 from kubestow.framework.events.objects import ObjectStore

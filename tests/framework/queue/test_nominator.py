@@ -1,7 +1,7 @@
 """Who is expected where."""
 
-from support.builders import node, pod
-from support.changing import Queue
+from support.builders.changes import Queue
+from support.builders.core import node, pod
 
 from kubestow.framework.queue.nominator import Nominator
 

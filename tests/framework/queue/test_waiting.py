@@ -1,8 +1,8 @@
 """What wakes a waiting pod: its own updates, gates, lost nominations, events while it was in flight."""
 
 import pytest
-from support.builders import node, pod
-from support.changing import Queue, with_uid
+from support.builders.changes import Queue, with_uid
+from support.builders.core import node, pod
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import cluster, composite, group, node, pod, workload
-from support.grouped import Grouped
+from support.builders.core import cluster, composite, group, node, pod, workload
+from support.runners.groups import Grouped
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.eviction_units import preemptor_nodes

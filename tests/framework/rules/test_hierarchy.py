@@ -1,6 +1,6 @@
 import pytest
-from support.builders import cluster, composite, group, node
-from support.tree_table import ONE_OF_TWO, TREES, TWO, pods, quorum
+from support.builders.core import cluster, composite, group, node
+from support.builders.group_trees import ONE_OF_TWO, TREES, TWO, pods, quorum
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.composites import above, composites, gang_of, tree_of

@@ -1,7 +1,7 @@
 """Which running pods may move, and why each other one may not."""
 
 import pytest
-from support.builders import budget, cluster, group, node, pod
+from support.builders.core import budget, cluster, group, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.movable import WITH_NODE, WORDS, movable

@@ -1,8 +1,8 @@
 """What the encoders read beside the plugins: constraints, terms and budgets, parsed."""
 
 import pytest
-from support.builders import budget, key, namespace, node, pod
-from support.filtering import Look, profile
+from support.builders.core import budget, key, namespace, node, pod
+from support.runners.filters import Look, profile
 
 from kubestow.framework.rules.affinity import (
     matches_existing,

@@ -1,7 +1,7 @@
 import pytest
-from support.builders import cluster, node, pod
-from support.devices import claim, device_class, request, user
-from support.filtering import profile
+from support.builders.core import cluster, node, pod
+from support.builders.devices import claim, device_class, request, user
+from support.runners.filters import profile
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import require_supported, unsupported

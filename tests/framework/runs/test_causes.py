@@ -1,8 +1,8 @@
 """What a headline says beyond upstream's words: guards, pods on their way out, exhausted counters."""
 
 import pytest
-from support.builders import budget, cluster, node, pod
-from support.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.core import budget, cluster, node, pod
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 
 from kubestow.framework.runs.explain import explain
 

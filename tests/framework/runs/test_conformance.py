@@ -1,7 +1,7 @@
 """The greedy baseline against fixed samples of cycles recorded from the real kube-scheduler, by release."""
 
 import pytest
-from support.recorded import SAMPLES, cycle, group, number, ours, recorded, traces
+from support.assertions.recorded_traces import SAMPLES, cycle, group, number, ours, recorded, traces
 
 TRACES = [
     pytest.param(version, path, id=f"{version}/{number(path)}")

@@ -1,7 +1,7 @@
 import pytest
-from support.builders import budget, cluster, node, pod
-from support.devices import claim, device_class, gpu, request, slice_on, user
-from support.filtering import Look
+from support.builders.core import budget, cluster, node, pod
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.runners.filters import Look
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.diagnosis import diagnose

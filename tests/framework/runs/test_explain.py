@@ -3,10 +3,10 @@
 import re
 
 import pytest
-from support import devices
-from support.builders import budget, cluster, group, node, pod
+from support.builders import devices
+from support.builders.core import budget, cluster, group, node, pod
+from support.builders.storage import MAKE, WAIT, bound, claim, csi_node, volume
 from support.paths import DATA
-from support.storage import MAKE, WAIT, bound, claim, csi_node, volume
 
 from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.trace import trace

@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import budget, cluster, node, pod
+from support.builders.core import budget, cluster, node, pod
 
 from kubestow.framework.runs.free_nodes import free_nodes
 from kubestow.solver.plans.replay import follow

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import budget, cluster, group, node, pod
-from support.moves import in_words
+from support.builders.core import budget, cluster, group, node, pod
+from support.runners.moves import in_words
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.greedy import run_to_quiescence

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from support.builders import cluster, pod
+from support.builders.core import cluster, pod
 
 from kubestow.framework.runs.pod_names import full_name
 from kubestow.models.errors import KubestowError

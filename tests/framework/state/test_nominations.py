@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, node, pod
-from support.device_rounds import small_devices
-from support.strategies import SMALL, Size, generate
-from support.volume_rounds import small_volumes
+from support.builders.core import cluster, node, pod
+from support.generators.devices import small_devices
+from support.generators.rounds import SMALL, Size, generate
+from support.generators.volumes import small_volumes
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger

@@ -4,8 +4,8 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, node, pod
-from support.strategies import small
+from support.builders.core import cluster, node, pod
+from support.generators.rounds import small
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.node_filter import NodeFilter

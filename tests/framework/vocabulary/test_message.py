@@ -1,6 +1,6 @@
 import pytest
-from support.builders import cluster, node, pod
-from support.filtering import pass_over
+from support.builders.core import cluster, node, pod
+from support.runners.filters import pass_over
 
 from kubestow.framework.runs.trace import trace
 from kubestow.framework.vocabulary.message import fit_error

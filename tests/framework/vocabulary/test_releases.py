@@ -2,7 +2,7 @@
 
 from dataclasses import fields
 
-from support.release_tables import PAGE, RULES, current
+from support.docs.release_tables import PAGE, RULES, current
 
 from kubestow.framework.vocabulary.default_plugins import PLUGINS
 from kubestow.framework.vocabulary.releases import PROPOSED_GATES, RELEASES, Release

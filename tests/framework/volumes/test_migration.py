@@ -1,7 +1,7 @@
 """In-tree volumes in the words of the drivers that took over."""
 
 import pytest
-from support.storage import volume
+from support.builders.storage import volume
 
 from kubestow.framework.volumes.migration import handle_of, plugin_of, translated_affinity
 from kubestow.models.kubernetes.storage import PersistentVolumeSpec

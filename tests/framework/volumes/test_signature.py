@@ -1,8 +1,8 @@
 """Which pods are one class although each has volumes of its own."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.storage import MAKE, NOW, WAIT, attachment, bound, claim, csi_node, volume
+from support.builders.core import cluster, node, pod
+from support.builders.storage import MAKE, NOW, WAIT, attachment, bound, claim, csi_node, volume
 
 from kubestow.framework.build import build_cluster
 

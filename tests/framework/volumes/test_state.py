@@ -3,9 +3,9 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.builders import cluster, node, pod
-from support.storage import MAKE, WAIT, attachment, bound, claim, csi_node, volume
-from support.volume_rounds import tiny_volume_rounds
+from support.builders.core import cluster, node, pod
+from support.builders.storage import MAKE, WAIT, attachment, bound, claim, csi_node, volume
+from support.generators.volumes import tiny_volume_rounds
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for

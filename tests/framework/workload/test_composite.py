@@ -1,8 +1,8 @@
 """Greedy's cycle of a tree: placements within placements, children one after another, nobody moved again."""
 
 import pytest
-from support.builders import cluster, composite, group, node, pod
-from support.moves import in_words
+from support.builders.core import cluster, composite, group, node, pod
+from support.runners.moves import in_words
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.diagnosis import diagnose

@@ -1,6 +1,6 @@
 import pytest
-from support.builders import budget, group, node, pod, workload
-from support.grouped import CURRENT, Grouped, profile, rack
+from support.builders.core import budget, group, node, pod, workload
+from support.runners.groups import CURRENT, Grouped, profile, rack
 
 from kubestow.framework.vocabulary import names
 

@@ -1,8 +1,8 @@
 """DRATestPlugin: placements from the devices that satisfy the claims that a group shares."""
 
 import pytest
-from support.builders import group, pod
-from support.devices import (
+from support.builders.core import group, pod
+from support.builders.devices import (
     alternative,
     claim,
     device_class,
@@ -14,7 +14,7 @@ from support.devices import (
     slice_on,
     user,
 )
-from support.grouped import Grouped, profile, rack
+from support.runners.groups import Grouped, profile, rack
 
 SHARED = profile(
     placementPlugins=["PlacementBinPackingPlugin", "PlacementPodCountScorerPlugin", "DRATestPlugin"]

@@ -1,7 +1,17 @@
 import pytest
-from support.builders import group, node, pod
-from support.devices import alternative, claim, device_class, first_of, gpu, request, slice_, slice_on, user
-from support.grouped import CURRENT, Grouped, rack
+from support.builders.core import group, node, pod
+from support.builders.devices import (
+    alternative,
+    claim,
+    device_class,
+    first_of,
+    gpu,
+    request,
+    slice_,
+    slice_on,
+    user,
+)
+from support.runners.groups import CURRENT, Grouped, rack
 
 from kubestow.framework.workload.bin_packing import PlacementBinPacking
 from kubestow.framework.workload.devices import free_devices

@@ -1,9 +1,9 @@
 """Preemption for a group, in the current form."""
 
 import pytest
-from support.builders import budget, group, node, pod
-from support.devices import claim, device_class, gpu, slice_on, user
-from support.grouped import CURRENT, Grouped
+from support.builders.core import budget, group, node, pod
+from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.runners.groups import CURRENT, Grouped
 
 from kubestow.framework.workload.preemption import NO_PLUGIN
 

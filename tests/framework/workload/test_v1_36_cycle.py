@@ -1,9 +1,9 @@
 """The group cycle of kube-scheduler 1.36.2: who is tried, in which order, where, and what each is told."""
 
 import pytest
-from support.builders import group, node, pod, workload
-from support.devices import claim, device_class, gpu, slice_on, user
-from support.grouped import CURRENT, Grouped, profile, rack
+from support.builders.core import group, node, pod, workload
+from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.runners.groups import CURRENT, Grouped, profile, rack
 
 from kubestow.framework.vocabulary import names
 from kubestow.framework.workload.proposal import Proposal

@@ -4,8 +4,8 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import budget, cluster, group, node, pod
-from support.grouped import Grouped
+from support.builders.core import budget, cluster, group, node, pod
+from support.runners.groups import Grouped
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger

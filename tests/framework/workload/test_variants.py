@@ -4,9 +4,9 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, group, node, pod
-from support.grouped import CURRENT, Grouped, profile, rack
+from support.builders.core import cluster, group, node, pod
 from support.paths import ROOT
+from support.runners.groups import CURRENT, Grouped, profile, rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger

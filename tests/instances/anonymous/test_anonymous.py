@@ -9,13 +9,13 @@ import pytest
 import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.device_rounds import tiny_devices, tiny_mixed
-from support.group_rounds import tiny_groups
-from support.metamorphic import written
-from support.proof import OPTIONS, check_same
-from support.strategies import small, tiny
-from support.tree_rounds import tiny_trees
-from support.volume_rounds import tiny_volumes
+from support.assertions.plans import OPTIONS, check_same
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.group_trees import tiny_trees
+from support.generators.groups import tiny_groups
+from support.generators.metamorphic import written
+from support.generators.rounds import small, tiny
+from support.generators.volumes import tiny_volumes
 
 from kubestow.instances import catalogue
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous

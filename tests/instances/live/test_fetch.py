@@ -7,8 +7,8 @@ import pytest
 import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.ecosystem import template
-from support.fake_cluster import (
+from support.builders.ecosystem import template
+from support.fakes.list_server import (
     FakeCluster,
     broken,
     busy,

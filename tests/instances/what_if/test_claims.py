@@ -1,7 +1,7 @@
 """Claims of pods whose node is gone."""
 
 import pytest
-from support.what_if import changed, cluster, meta, node, pod
+from support.builders.what_if import changed, cluster, meta, node, pod
 
 ALLOCATION = {"devices": {"results": [{"request": "r", "driver": "d", "pool": "p", "device": "x"}]}}
 

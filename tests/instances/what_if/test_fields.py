@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from support.what_if import budget, changed, cluster, node, pod, priority_class, workload
+from support.builders.what_if import budget, changed, cluster, node, pod, priority_class, workload
 
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot

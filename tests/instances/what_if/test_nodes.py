@@ -1,7 +1,7 @@
 """Nodes that go, come and are cordoned."""
 
 import pytest
-from support.what_if import changed, cluster, node, pod, workload
+from support.builders.what_if import changed, cluster, node, pod, workload
 
 from kubestow.models.errors import KubestowError
 

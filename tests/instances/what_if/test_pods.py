@@ -1,7 +1,7 @@
 """Pods that are gone at once."""
 
 import pytest
-from support.what_if import changed, cluster, node, pod
+from support.builders.what_if import changed, cluster, node, pod
 
 from kubestow.models.errors import KubestowError
 

@@ -1,7 +1,7 @@
 """Workloads with another number of copies."""
 
 import pytest
-from support.what_if import changed, cluster, node, pod, priority_class, workload
+from support.builders.what_if import changed, cluster, node, pod, priority_class, workload
 
 from kubestow.models.errors import KubestowError
 

@@ -1,7 +1,19 @@
 """Pods that only a gang system can release are left to it."""
 
 import pytest
-from support.ecosystem import HOST, KUEUE, RACK, nodes, obj, pod_set, pods, queue, solve, template, workload
+from support.builders.ecosystem import (
+    HOST,
+    KUEUE,
+    RACK,
+    nodes,
+    obj,
+    pod_set,
+    pods,
+    queue,
+    solve,
+    template,
+    workload,
+)
 
 import kubestow
 from kubestow.instances.manifests import snapshot_of

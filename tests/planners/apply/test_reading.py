@@ -4,10 +4,10 @@ import json
 
 import pytest
 from click.testing import CliRunner
-from support.applying import cluster_of
-from support.builders import cluster, manifest, node, pod
-from support.devices import claim as device_claim
-from support.devices import device_class, gpu, slice_on, user
+from support.builders.core import cluster, manifest, node, pod
+from support.builders.devices import claim as device_claim
+from support.builders.devices import device_class, gpu, slice_on, user
+from support.runners.apply import cluster_of
 
 from kubestow.cli import main
 from kubestow.solver.api import solve_both

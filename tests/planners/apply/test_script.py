@@ -7,8 +7,8 @@ import stat
 import subprocess
 
 import pytest
-from support.applying import cluster_of
-from support.builders import budget, cluster, manifest, node, pod
+from support.builders.core import budget, cluster, manifest, node, pod
+from support.runners.apply import cluster_of
 
 from kubestow.planners.apply.places import Place
 from kubestow.planners.apply.request import Request, Wait

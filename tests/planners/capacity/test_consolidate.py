@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import budget, cluster, node, pod
-from support.consolidation_rounds import best_costs, costs_of, tiny_consolidation
-from support.proof import OPTIONS
+from support.assertions.plans import OPTIONS
+from support.builders.core import budget, cluster, node, pod
+from support.generators.consolidation import best_costs, costs_of, tiny_consolidation
 from support.sweeps import few_or_all
 
 from kubestow.instances.node_groups.file import read_catalogue

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.planners.capacity.provision.master import disentangled
 

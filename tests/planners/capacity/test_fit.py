@@ -4,12 +4,12 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from support.builders import budget, cluster, group, node, pod
-from support.guard_rounds import contested
+from support.assertions.expected_optima import high, low
+from support.assertions.plans import OPTIONS, told
+from support.builders.core import budget, cluster, group, node, pod
+from support.builders.storage import NOW, WAIT, volume
+from support.generators.guards import contested
 from support.oracle.exhaustive import best_plan
-from support.proof import OPTIONS, told
-from support.rows import high, low
-from support.storage import NOW, WAIT, volume
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits

@@ -1,10 +1,10 @@
 """Purchases: the cheapest by proof, counted by hand or by trying every plan of every purchase."""
 
 import pytest
-from support.builders import cluster, group, key, node, pod
-from support.filter_estimator import Filters
-from support.proof import OPTIONS
-from support.purchase_rounds import best_worth, tiny_purchase
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, group, key, node, pod
+from support.generators.purchases import best_worth, tiny_purchase
+from support.oracle.filter_estimator import Filters
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster

@@ -4,18 +4,28 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.device_rounds import tiny_devices, tiny_mixed
-from support.devices import alternative, claim, device_class, first_of, gpu, model, request, slice_on, user
-from support.group_rounds import tiny_groups
-from support.guard_rounds import tiny_guards
+from support.assertions.plans import told as words
+from support.builders.core import cluster, group, node, pod
+from support.builders.devices import (
+    alternative,
+    claim,
+    device_class,
+    first_of,
+    gpu,
+    model,
+    request,
+    slice_on,
+    user,
+)
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.group_trees import tiny_trees
+from support.generators.groups import tiny_groups
+from support.generators.guards import tiny_guards
+from support.generators.rounds import tiny
+from support.generators.volumes import tiny_volumes
+from support.generators.why import OPTIONS
 from support.oracle.placing import places_any
-from support.proof import told as words
-from support.strategies import tiny
 from support.sweeps import few_or_all
-from support.tree_rounds import tiny_trees
-from support.volume_rounds import tiny_volumes
-from support.why_rounds import OPTIONS
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import ResourceClaim

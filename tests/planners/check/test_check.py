@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
-from support.builders import budget, cluster, group, node, pod
-from support.device_rounds import tiny_devices
-from support.devices import claim, device_class, gpu, request, slice_on, user
+from support.assertions.plans import told as words
+from support.builders.core import budget, cluster, group, node, pod
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.generators.devices import tiny_devices
+from support.generators.why import OPTIONS
 from support.oracle import placing as all_plans
-from support.proof import told as words
-from support.why_rounds import OPTIONS
 
 from kubestow.cli import main
 from kubestow.framework.build import build_cluster

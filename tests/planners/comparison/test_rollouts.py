@@ -1,8 +1,8 @@
 """A changed template starts a rollout, which completes or hangs."""
 
 import pytest
-from support.rendering import rendered
-from support.what_if import changed, cluster, meta, node, pod, workload
+from support.builders.what_if import changed, cluster, meta, node, pod, workload
+from support.runners.rendering import rendered
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.planners.assumptions import of_changes

@@ -1,7 +1,7 @@
 """What an upgrade of kube-scheduler changes for a cluster."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.upgrade import upgrade

@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.what_if import budget, changed, cluster, node, pod, workload
+from support.builders.what_if import budget, changed, cluster, node, pod, workload
 
 from kubestow.planners.comparison.what_if import settled, what_if
 from kubestow.solver.api import SolveOptions, solve, solve_both

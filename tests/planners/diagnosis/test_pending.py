@@ -3,7 +3,7 @@
 import shlex
 
 import pytest
-from support.manual import run
+from support.docs.manual import run
 
 import kubestow as ks
 from kubestow.api.reporting import Report

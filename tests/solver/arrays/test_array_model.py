@@ -2,13 +2,13 @@
 
 import numpy as np
 import pytest
-from support.guard_rounds import tiny_guards
-from support.kernels import compiled, model_of
-from support.limit_rounds import tiny_limits
-from support.packing_rounds import tiny_packing
-from support.share_rounds import tiny_shares
+from support.generators.device_shares import tiny_shares
+from support.generators.eviction_limits import tiny_limits
+from support.generators.families import TINY
+from support.generators.guards import tiny_guards
+from support.generators.packing import tiny_packing
+from support.runners.kernels import compiled, model_of
 from support.sweeps import few_or_all
-from support.tiny_families import TINY
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of

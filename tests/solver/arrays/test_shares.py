@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 import pytest
-from support.kernels import model_of
-from support.proof import OPTIONS
-from support.search_params import only_methods, search_with
-from support.share_rounds import drawn, on_shelf, round_of, sharing, shelf
+from support.assertions.plans import OPTIONS
+from support.generators.device_shares import drawn, on_shelf, round_of, sharing, shelf
+from support.runners.kernels import model_of
+from support.runners.search_params import only_methods, search_with
 
 from kubestow.solver.api import solve, solve_greedy
 from kubestow.solver.search.array_methods import LocalSearchMethod

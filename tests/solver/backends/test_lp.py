@@ -2,7 +2,7 @@
 
 import pytest
 from ortools.math_opt.python import mathopt
-from support.proof import PLENTY
+from support.assertions.plans import PLENTY
 
 from kubestow.solver.backends.lp import LinearProgram
 

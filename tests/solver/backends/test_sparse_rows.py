@@ -3,11 +3,11 @@
 import numpy as np
 import pytest
 from ortools.sat.python import cp_model
-from support.builders import cluster, node, pod
-from support.device_rounds import tiny_devices
-from support.group_rounds import tiny_groups
-from support.optima import best, holds
-from support.strategies import tiny
+from support.builders.core import cluster, node, pod
+from support.generators.devices import tiny_devices
+from support.generators.groups import tiny_groups
+from support.generators.rounds import tiny
+from support.oracle.model_optima import best, holds
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.linear import HIGHEST, LOWEST

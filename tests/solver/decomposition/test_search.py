@@ -4,13 +4,13 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from support.apart import APART, WHOLE, parts_of, plan_of, solved
-from support.builders import budget, cluster, group, node, pod
-from support.guard_rounds import tiny_guards
-from support.proof import OPTIONS, check_same, told
-from support.side_by_side import side_by_side
-from support.storage import claim, storage_class
-from support.strategies import small, tiny
+from support.assertions.plans import OPTIONS, check_same, told
+from support.builders.combined_rounds import side_by_side
+from support.builders.core import budget, cluster, group, node, pod
+from support.builders.storage import claim, storage_class
+from support.generators.guards import tiny_guards
+from support.generators.rounds import small, tiny
+from support.runners.decomposition import APART, WHOLE, parts_of, plan_of, solved
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster

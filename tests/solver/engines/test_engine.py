@@ -7,11 +7,11 @@ import time
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster as round_of
-from support.builders import node, pod
-from support.proof import OPTIONS
-from support.side_by_side import side_by_side
-from support.strategies import small
+from support.assertions.plans import OPTIONS
+from support.builders.combined_rounds import side_by_side
+from support.builders.core import cluster as round_of
+from support.builders.core import node, pod
+from support.generators.rounds import small
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import InternalError, KubestowError

@@ -7,12 +7,12 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.builders import cluster, node, pod
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
 from support.container_build import FILE, stages
-from support.import_graph import graph
-from support.kernels import compiled
-from support.proof import OPTIONS
-from support.search_params import only_methods, search_with
+from support.docs.import_graph import graph
+from support.runners.kernels import compiled
+from support.runners.search_params import only_methods, search_with
 
 from kubestow.solver.api import solve
 from kubestow.solver.deadline import NEVER

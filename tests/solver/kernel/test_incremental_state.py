@@ -4,10 +4,10 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, node, pod
-from support.kernels import compiled, model_of
+from support.builders.core import cluster, node, pod
+from support.generators.families import TINY
+from support.runners.kernels import compiled, model_of
 from support.sweeps import few_or_all
-from support.tiny_families import TINY
 
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search

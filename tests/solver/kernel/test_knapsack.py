@@ -5,8 +5,8 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, node, pod
-from support.kernels import compiled, model_of
+from support.builders.core import cluster, node, pod
+from support.runners.kernels import compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.solver.kernel import relaxation

@@ -6,9 +6,9 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.builders import cluster, group, node, pod
-from support.proof import PLENTY
-from support.strategies import SMALL, generate
+from support.assertions.plans import PLENTY
+from support.builders.core import cluster, group, node, pod
+from support.generators.rounds import SMALL, generate
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

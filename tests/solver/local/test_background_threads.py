@@ -4,9 +4,9 @@ import threading
 from dataclasses import replace
 
 import pytest
-from support.kernels import compiled, model_of
-from support.proof import OPTIONS, PLENTY
-from support.search_params import only_methods, search_with
+from support.assertions.plans import OPTIONS, PLENTY
+from support.runners.kernels import compiled, model_of
+from support.runners.search_params import only_methods, search_with
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of

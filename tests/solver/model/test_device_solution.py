@@ -3,8 +3,8 @@
 from collections import Counter
 
 import pytest
-from support.builders import cluster, group, node
-from support.devices import (
+from support.builders.core import cluster, group, node
+from support.builders.devices import (
     alternative,
     claim,
     device_class,

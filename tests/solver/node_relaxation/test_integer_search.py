@@ -4,8 +4,8 @@ from functools import partial
 
 import numpy as np
 import pytest
-from support.builders import cluster, group, node, pod
-from support.kernels import compiled, model_of
+from support.builders.core import cluster, group, node, pod
+from support.runners.kernels import compiled, model_of
 
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.arrays.model import OUT

@@ -1,8 +1,8 @@
 """The node relaxation's program, on rounds whose optimum can be counted."""
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.kernels import compiled, model_of
+from support.builders.core import cluster, group, node, pod
+from support.runners.kernels import compiled, model_of
 
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.deadline import Deadline

@@ -1,7 +1,7 @@
 """Orders of steps: found, or proven not to exist."""
 
 import pytest
-from support.builders import cluster, group, node, pod
+from support.builders.core import cluster, group, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

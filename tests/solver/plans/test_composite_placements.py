@@ -1,8 +1,8 @@
 """A plan names the domains of groups of groups, and the replay holds it to them."""
 
 import pytest
-from support.builders import cluster, composite, group, node, pod
-from support.proof import OPTIONS, solve_and_replay
+from support.assertions.plans import OPTIONS, solve_and_replay
+from support.builders.core import cluster, composite, group, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.solver.plans.replay import ReplayFailure, replay

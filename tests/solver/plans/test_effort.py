@@ -3,8 +3,8 @@
 import gc
 
 import pytest
-from support.builders import cluster, node, pod
-from support.device_rounds import small_devices
+from support.builders.core import cluster, node, pod
+from support.generators.devices import small_devices
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.racks import racks

@@ -4,9 +4,9 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.builders import budget, cluster, node, pod
-from support.devices import alternative, claim, device_class, first_of, gpu, request, slice_on, user
-from support.rows import high
+from support.assertions.expected_optima import high
+from support.builders.core import budget, cluster, node, pod
+from support.builders.devices import alternative, claim, device_class, first_of, gpu, request, slice_on, user
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import DeviceClass, ResourceClaim

@@ -1,10 +1,10 @@
 """An outcome by the names of things, and its value from an end state that is known already."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.device_rounds import tiny_mixed
-from support.devices import claim, device_class, gpu, slice_on, user
-from support.strategies import small
+from support.builders.core import cluster, node, pod
+from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.generators.devices import tiny_mixed
+from support.generators.rounds import small
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import claim_keys

@@ -1,8 +1,8 @@
 """The reprieve of needless victims, and the relocation of new pods by their scores."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.proof import solve_and_replay
+from support.assertions.plans import solve_and_replay
+from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.measures.soft_constraints import unmet_soft_constraints

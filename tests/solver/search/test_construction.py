@@ -3,8 +3,8 @@
 from random import Random
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.strategies import SMALL, generate
+from support.builders.core import cluster, group, node, pod
+from support.generators.rounds import SMALL, generate
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

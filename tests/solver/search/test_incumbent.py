@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 import pytest
-from support.apart import APART, WHOLE, solved
-from support.builders import cluster, node, pod
-from support.proof import OPTIONS
-from support.search_params import only_methods
-from support.side_by_side import side_by_side
+from support.assertions.plans import OPTIONS
+from support.builders.combined_rounds import side_by_side
+from support.builders.core import cluster, node, pod
+from support.runners.decomposition import APART, WHOLE, solved
+from support.runners.search_params import only_methods
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

@@ -4,8 +4,8 @@ import json
 import re
 
 from click.testing import CliRunner
-from support.builders import cluster, node, pod
-from support.proof import OPTIONS
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
 
 from kubestow.cli import main
 from kubestow.solver.api import solve

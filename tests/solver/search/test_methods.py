@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster, node, pod
-from support.proof import OPTIONS
-from support.search_params import only_methods, search_with
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
+from support.runners.search_params import only_methods, search_with
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

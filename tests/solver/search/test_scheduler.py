@@ -3,7 +3,7 @@
 from collections import Counter
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster

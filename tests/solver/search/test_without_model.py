@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from support.builders import budget, cluster, node
-from support.proof import OPTIONS
-from support.rows import high, low
-from support.search_params import search_with
+from support.assertions.expected_optima import high, low
+from support.assertions.plans import OPTIONS
+from support.builders.core import budget, cluster, node
+from support.runners.search_params import search_with
 
 from kubestow.models import tiers
 from kubestow.solver.api import solve_both

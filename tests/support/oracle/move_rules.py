@@ -12,8 +12,8 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.node_factory import cordoned
 from kubestow.models.lifecycle.recreated import with_replacements
-from support.lifecycle import HOST, MEMBER, USES_DISK, ZONE, cluster, disk, gang, replicas, spread
-from support.what_if import budget, node, pod
+from support.builders.lifecycle import HOST, MEMBER, USES_DISK, ZONE, cluster, disk, gang, replicas, spread
+from support.builders.what_if import budget, node, pod
 
 STAYS, AWAY = -2, -1
 

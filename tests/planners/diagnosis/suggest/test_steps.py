@@ -5,9 +5,9 @@ from fractions import Fraction
 
 import pytest
 import yaml
-from support import ecosystem
-from support.builders import budget, cluster, group, node, pod
-from support.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders import ecosystem
+from support.builders.core import budget, cluster, group, node, pod
+from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.what_if.apply import changed_by

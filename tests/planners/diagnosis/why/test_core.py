@@ -3,13 +3,13 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import budget, cluster, composite, group, node, pod
-from support.devices import claim, device_class, gpu, model, request, slice_on, user
+from support.builders.core import budget, cluster, composite, group, node, pod
+from support.builders.devices import claim, device_class, gpu, model, request, slice_on, user
+from support.builders.storage import WAIT, bound
+from support.builders.storage import claim as volume_claim
+from support.generators.why import OPTIONS, asked_group, asked_round, faults
 from support.paths import EXTERNAL_DATA
-from support.storage import WAIT, bound
-from support.storage import claim as volume_claim
 from support.sweeps import few_or_all
-from support.why_rounds import OPTIONS, asked_group, asked_round, faults
 
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot

@@ -3,9 +3,9 @@
 from itertools import combinations
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
+from support.generators.why import OPTIONS, asked_round
 from support.oracle.placing import places_any
-from support.why_rounds import OPTIONS, asked_round
 
 from kubestow.framework.build import build_cluster
 from kubestow.planners.check.documents import check_document

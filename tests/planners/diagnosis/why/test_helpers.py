@@ -3,8 +3,8 @@
 from itertools import chain
 
 import pytest
-from support.builders import cluster, group, node, pod
-from support.storage import claim as volume_claim
+from support.builders.core import cluster, group, node, pod
+from support.builders.storage import claim as volume_claim
 
 from kubestow.framework.build import build_cluster
 from kubestow.planners.diagnosis.why.helpers import helpers

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from support.builders import cluster, node, pod
-from support.why_rounds import OPTIONS
+from support.builders.core import cluster, node, pod
+from support.generators.why import OPTIONS
 
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.models.plan import Tier

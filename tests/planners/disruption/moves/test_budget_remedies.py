@@ -1,7 +1,7 @@
 """What opens a budget that allows no disruption; each remedy is tried out."""
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.recount import with_recounted_budgets

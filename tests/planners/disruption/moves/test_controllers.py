@@ -4,9 +4,9 @@ import json
 
 import pytest
 from click.testing import CliRunner
-from support import ecosystem
-from support.rendering import rendered
-from support.what_if import budget, changed, cluster, meta, node, pod, workload
+from support.builders import ecosystem
+from support.builders.what_if import budget, changed, cluster, meta, node, pod, workload
+from support.runners.rendering import rendered
 
 import kubestow as ks
 from kubestow.cli import main

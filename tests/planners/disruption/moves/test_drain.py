@@ -3,11 +3,11 @@
 from dataclasses import dataclass, field
 
 import pytest
-from support.builders import budget, cluster, node, pod
-from support.devices import claim, device_class, gpu, slice_on, template, user
-from support.moving import moving_of
-from support.storage import claim as volume_claim
-from support.storage import volume
+from support.builders.core import budget, cluster, node, pod
+from support.builders.devices import claim, device_class, gpu, slice_on, template, user
+from support.builders.movable_pods import moving_of
+from support.builders.storage import claim as volume_claim
+from support.builders.storage import volume
 
 from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.kubernetes.policy import PodDisruptionBudget

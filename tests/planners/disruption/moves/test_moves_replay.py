@@ -1,9 +1,9 @@
 """The check of moves: every way in which an order can be wrong is told, and right ones pass."""
 
 import pytest
-from support.builders import budget, group, node, pod
-from support.devices import claim, device_class, gpu, slice_on, template, user
-from support.moving import moving_of, steps
+from support.builders.core import budget, group, node, pod
+from support.builders.devices import claim, device_class, gpu, slice_on, template, user
+from support.builders.movable_pods import moving_of, steps
 
 from kubestow.models.moves import MoveStep
 from kubestow.planners.disruption.moves.replay import replay

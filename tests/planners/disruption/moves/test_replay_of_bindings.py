@@ -1,8 +1,8 @@
 """Moves may go with bindings of pods that wait: the replay takes them where it is told to, and no others."""
 
 import pytest
-from support.builders import group, node, pod
-from support.moving import moving_of, steps
+from support.builders.core import group, node, pod
+from support.builders.movable_pods import moving_of, steps
 
 from kubestow.planners.disruption.moves.replay import replay
 from kubestow.solver.plans.replay import ReplayFailure

@@ -1,9 +1,9 @@
 """An order of moves whose targets are given."""
 
 import pytest
-from support.builders import budget, node, pod
-from support.moves import in_words
-from support.moving import moving_of, targets
+from support.builders.core import budget, node, pod
+from support.builders.movable_pods import moving_of, targets
+from support.runners.moves import in_words
 
 from kubestow.framework.state.state import State
 from kubestow.planners.disruption.moves.replay import follow

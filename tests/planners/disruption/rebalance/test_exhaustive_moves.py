@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 from ortools.sat.python import cp_model
-from support.builders import cluster, node, pod
-from support.move_rounds import moves_round, moves_round_with_devices
+from support.builders.core import cluster, node, pod
+from support.generators.moves import moves_round, moves_round_with_devices
 from support.oracle.exhaustive_moves import best_moves
 from support.sweeps import few_or_all
 

@@ -1,8 +1,8 @@
 """Freeing nodes by local search alone."""
 
 import pytest
-from support.builders import cluster, node, pod
-from support.move_rounds import moves_round
+from support.builders.core import cluster, node, pod
+from support.generators.moves import moves_round
 from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem

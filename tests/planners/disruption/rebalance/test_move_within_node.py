@@ -1,8 +1,8 @@
 """A replacement may return to its node with another device."""
 
 import pytest
-from support.builders import cluster, node
-from support.devices import claim, device_class, gpu, model, request, slice_on, template, user
+from support.builders.core import cluster, node
+from support.builders.devices import claim, device_class, gpu, model, request, slice_on, template, user
 
 from kubestow.planners.disruption.rebalance import api
 from kubestow.planners.disruption.rebalance.round import MoveWishes

@@ -1,8 +1,8 @@
 """What moves gain: who moves, in how many batches, and what keeps a pod or a node."""
 
 import pytest
-from support.builders import budget, cluster, group, node, pod
-from support.device_rounds import tiny_devices
+from support.builders.core import budget, cluster, group, node, pod
+from support.generators.devices import tiny_devices
 
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import PodSelector

@@ -3,7 +3,7 @@
 from random import Random
 
 import pytest
-from support.builders import cluster, node, pod
+from support.builders.core import cluster, node, pod
 from support.oracle.exhaustive_moves import best_moves
 from support.sweeps import few_or_all
 

@@ -1,0 +1,29 @@
+"""Notes reach the reader of a report, and the user who splits a cluster over arguments."""
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from support.builders.ecosystem import job, nodes, pods
+
+from kubestow.cli import main
+
+
+@pytest.mark.parametrize("command", [["solve"], ["compare"], ["compare", "--against", "1.34"]])
+def test_a_page_says_what_is_not_modelled(command, tmp_path):
+    cluster = json.dumps([*nodes(a1x=1), job(1, {})])
+    answer = CliRunner().invoke(main, [*command, "-", "-o", "json"], input=cluster).stdout
+    page = tmp_path / "page.html"
+    CliRunner().invoke(main, ["report", "-", "-o", str(page)], input=answer)
+    assert page.read_text().count('<p class="note">not modelled: Kueue&#39;s quota') == 1
+
+
+@pytest.mark.parametrize("command", ["solve", "compare"])
+def test_nodes_and_pods_in_two_arguments(command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("nodes.json").write_text(json.dumps(nodes(a1x=1)))
+    Path("pods.json").write_text(json.dumps(pods("web", 1)))
+    result = CliRunner().invoke(main, [command, "nodes.json", "pods.json"])
+    assert result.stderr.count("pass their folder") == 1
+    assert "1 of 1 pod scheduled" in CliRunner().invoke(main, [command, "."]).stdout

@@ -1,0 +1,74 @@
+"""Simulations, suites and studies use the release of their input unless one is chosen."""
+
+import json
+from pathlib import Path
+
+import pyarrow.parquet
+import pytest
+from click.testing import CliRunner
+from support.builders.ecosystem import nodes, pods
+
+from kubestow.api.simulations import read_scenario
+from kubestow.cli import main
+from kubestow.studies.folder import StudyFolder
+
+pytestmark = pytest.mark.parametrize("chosen, used", [(None, "1.34"), ("1.36", "1.36")])
+
+
+@pytest.fixture(autouse=True)
+def dump(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    [node] = nodes(a1x=1)
+    node["status"]["nodeInfo"] = {"kubeletVersion": "v1.34.3"}
+    Path("dump.json").write_text(
+        json.dumps({"apiVersion": "v1", "kind": "List", "items": [node, *pods("p", 1)]})
+    )
+
+
+def written_by(*arguments):
+    result = CliRunner().invoke(main, arguments)
+    assert result.exit_code == 0, result.output
+    return "".join(file.read_text() for file in Path("out").rglob("*.yaml"))
+
+
+def test_simulate(chosen, used):
+    Path("s.yaml").write_text("kind: Scenario\nduration: 1m\ncluster: {files: [dump.json]}")
+    snapshot = read_scenario("s.yaml", chosen, "").snapshot
+    assert snapshot.kube_version == used
+    assert any("newest kubelet" in note for note in snapshot.notes) == (chosen is None)
+
+
+def test_regress(chosen, used):
+    flags = ["--kube-version", chosen] if chosen else []
+    assert f"kube-scheduler {used}" in written_by(
+        "regress", "init", "out", "dump.json", "--workers=1", *flags
+    )
+
+
+def test_study(chosen, used):
+    variant = {"name": "v"} | ({"kubeVersion": chosen} if chosen else {})
+    Path("s.yaml").write_text(
+        json.dumps({"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]})
+    )
+    written_by("study", "s.yaml", "--into", "out")
+    rows = pyarrow.parquet.read_table(next(Path("out").rglob("*.parquet")))
+    assert set(rows["kubeVersion"].to_pylist()) == {used}
+
+
+@pytest.mark.slow
+def test_a_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
+    for release in (None if chosen else "1.36", chosen):
+        variant = {"name": "v"} | ({"kubeVersion": release} if release else {})
+        study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
+        Path("s.yaml").write_text(json.dumps(study))
+        written_by("study", "s.yaml", "--into", "out")
+    assert {row.kube_version for row in StudyFolder("out").of_plan()} == {used}
+
+
+def test_the_default_release_is_noted_with_an_answer_only(chosen, used):
+    Path("bare.json").write_text(json.dumps(nodes(a1x=1)))
+    flags = ["--kube-version", chosen] if chosen else []
+    result = CliRunner().invoke(main, ["solve", "bare.json", "-o", "json", *flags])
+    for text in (result.stdout, result.stderr):
+        assert text.count("1.36, as the input names no release") == (chosen is None)
+    assert CliRunner().invoke(main, ["explain", "bare.json", "missing", *flags]).stderr.count("\n") == 1

@@ -1,0 +1,33 @@
+"""The index of PodDisruptionBudgets finds what a scan finds."""
+
+from itertools import product
+
+from support.builders.core import cluster, node, pod
+
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules.budgets import budgets, budgets_of
+from kubestow.models.kubernetes.policy import PodDisruptionBudget
+
+
+def test_every_operator_and_namespace_is_found_in_input_order():
+    expressions = [
+        [{"key": "app", "operator": "NotIn", "values": ["a"]}],
+        [{"key": "app", "operator": "In", "values": ["a", "b"]}],
+        [{"key": "tier", "operator": "Exists"}],
+        [{"key": name, "operator": "In", "values": ["a"]} for name in ("app", "tier")],
+    ]
+    pdbs = [
+        PodDisruptionBudget.model_validate(
+            {
+                "metadata": {"name": f"b{k}", "namespace": space},
+                "spec": {"selector": {"matchExpressions": each}},
+            }
+        )
+        for k, (space, each) in enumerate(product("xy", expressions))
+    ]
+    labels = [{}, {"app": "a"}, {"app": "b"}, {"app": "c"}, {"app": "a", "tier": "a"}]
+    pods = [pod(f"p{k}", namespace="x").label(each) for k, each in enumerate(labels)]
+    indexed = build_cluster(cluster(node("n"), *pods, *pdbs))
+    found = [[budget.index for budget in budgets_of(indexed, i)] for i in range(len(pods))]
+    assert len(budgets(indexed)) == 8
+    assert found == [[], [1], [0, 1], [0], [1, 2, 3]]

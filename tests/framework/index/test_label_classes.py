@@ -1,0 +1,61 @@
+"""Pods are in different classes only if a selector can tell their labels apart."""
+
+from dataclasses import replace
+
+import pytest
+from support.builders.core import budget, cluster, node, pod
+
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules.budgets import budgets_of
+from kubestow.framework.state import counters
+from kubestow.framework.state.state import State
+from kubestow.models.eviction_limits import EvictionLimits, PodSelector
+from kubestow.models.kubernetes.label_selectors import compile_requirements, requirement
+
+REPLICAS = [pod(f"db-{k}").label(app="db", ordinal=str(k)) for k in range(4)]
+
+
+def replica_classes(snapshot):
+    return [info.cls for info in build_cluster(snapshot).pods if info.labels.get("app") == "db"]
+
+
+def test_label_that_no_selector_reads_does_not_split_a_class():
+    assert len(set(replica_classes(cluster(node("n"), REPLICAS, budget("b", app="db", allowed=1))))) == 1
+
+
+@pytest.mark.parametrize(
+    "reader",
+    [
+        pytest.param(budget("b", ordinal="0", allowed=1), id="PDB"),
+        pytest.param(pod("other").anti("hostname", {"ordinal": "0"}), id="anti-affinity"),
+        pytest.param(pod("other").affinity("hostname", {"ordinal": "0"}), id="affinity"),
+    ],
+)
+def test_selector_splits_off_only_the_value_that_it_names(reader):
+    first, *others = replica_classes(cluster(node("n"), REPLICAS, reader))
+    assert first not in others
+    assert len(set(others)) == 1
+
+
+def test_never_evict_selector_splits_a_class():
+    limits = EvictionLimits(never=(PodSelector.parse("ordinal=0"),))
+    assert len(set(replica_classes(replace(cluster(node("n"), REPLICAS), limits=limits)))) == 2
+
+
+def test_reused_pods_are_split_by_a_new_pdb():
+    before = cluster(node("n"), REPLICAS)
+    pdbs = cluster(budget("b", ordinal="0", allowed=1)).pod_disruption_budgets
+    after = build_cluster(replace(before, pod_disruption_budgets=pdbs), like=build_cluster(before))
+    assert [len(budgets_of(after, i)) for i in range(4)] == [1, 0, 0, 0]
+
+
+def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
+    monkeypatch.setattr(counters, "_MAX_CELLS", 1)
+    pods = [pod(f"{app}{k}").label(app=app).anti("hostname", {"app": app}) for app in "xy" for k in range(2)]
+    index = build_cluster(cluster(node("a"), node("b"), pods))
+    x, y = (index.units.pods(None, compile_requirements((requirement("app", "In", (v,)),))) for v in "xy")
+    state, expected = State.initial(index), {x: [0, 0], y: [0, 0]}
+    for name, matcher, n in (("x0", x, 0), ("y0", y, 1), ("x1", x, 1), ("y1", y, 1)):
+        state.place(index.pod_index[f"default/{name}"], n)
+        expected[matcher][n] += 1
+        assert {each: state.counts(each).tolist() for each in (x, y)} == expected

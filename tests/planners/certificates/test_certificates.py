@@ -1,0 +1,138 @@
+"""Certificates of version 2 prove true bounds and no others; exported models have the plan's optimum."""
+
+import subprocess
+import sys
+from dataclasses import replace
+from importlib.util import find_spec
+
+import pytest
+from ortools.sat.python import cp_model
+from support.generators.device_shares import tiny_shares
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.eviction_limits import tiny_limits
+from support.generators.group_trees import tiny_trees
+from support.generators.groups import tiny_groups
+from support.generators.guards import tiny_guards
+from support.generators.profiles import tiny_gated, tiny_profiled
+from support.generators.rounds import tiny
+from support.generators.volumes import tiny_volumes
+from support.generators.whole_groups import tiny_wholes
+from support.sweeps import few_or_all
+
+import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules.supported import require_supported
+from kubestow.planners.certificates import relaxation
+from kubestow.planners.certificates.by_node.prover import Prover
+from kubestow.planners.certificates.search import certificates_of
+from kubestow.planners.certificates.verifier import certifiable, cost_of
+from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.deadline import Deadline
+
+FULL = ks.cluster(
+    [(ks.node(n, cpu="4"), ks.pod(f"low-{n}").req(cpu="1").on(n).times(4)) for n in "ab"],
+    ks.pod("high").req(cpu="2500m").priority(9).times(3),
+)
+ROUNDS = (
+    tiny,
+    tiny_devices,
+    tiny_mixed,
+    tiny_groups,
+    tiny_guards,
+    tiny_limits,
+    tiny_gated,
+    tiny_profiled,
+    tiny_shares,
+    tiny_trees,
+    tiny_volumes,
+    tiny_wholes,
+)
+
+
+@pytest.fixture(scope="module")
+def solution():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Prover, "_verified", lambda *_: None)
+        return ks.solve(FULL, workers=1, work_limit=60)
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(3, 80)))
+@pytest.mark.parametrize("make", ROUNDS)
+def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
+    monkeypatch.setattr(relaxation, "MOST_POOLS", (32, 2)[seed % 2])
+    snapshot = replace(make(seed), weight_by=("", "gangs", "", "cpu", "")[seed % 5])
+    try:
+        require_supported(build_cluster(snapshot))
+    except ks.KubestowError:
+        pytest.skip("the generated profile is not supported")
+    solved = solve_round(snapshot, SolveOptions(workers=1, work_limit=1))
+    false = [t.model_copy(update={"bound": t.value + cost_of(t, 1)}) for t in solved.plan.tiers]
+    wanted = [tier for tier in false if certifiable(solved.cluster, tier)]
+    found = certificates_of(
+        solved.cluster, solved.plan.model_copy(update={"tiers": false}), wanted, Deadline.after(60)
+    )
+    assert not solved.outcome.admissible or list(found) == []
+
+
+def test_placements_and_evictions_are_verified(solution):
+    assert {certificate.relaxation for certificate in solution.plan.certificates} == {2}
+    claims = ks.check(solution, FULL).to_dict()["claims"]
+    assert [c["claim"] for c in claims if c["how"].startswith("verified")] == [
+        "scheduled[priority=9] is at most 2",
+        "evicted[priority=9,victim=0] is at least 6",
+    ]
+
+
+@pytest.mark.parametrize(
+    "tamper",
+    [
+        lambda case: case.update(multipliers={}),
+        *(
+            lambda case, y=y: case.update(multipliers=dict.fromkeys(case["multipliers"], y))
+            for y in ("-1", "1/0", "1e99999", "0")
+        ),
+        lambda case: case["multipliers"].update({"placed[default/high-0]>9": "1"}),
+        lambda case: case["multipliers"].update({"rounding[pool=0,priority=0,slope=0,size=0:0]": "1"}),
+        lambda case: case.update(given=["placed[default/high-0]>9"]),
+        lambda case: case.update(given=["placed[default/high-0]<=0"]),
+    ],
+)
+def test_a_tampered_certificate_is_refused(solution, tamper):
+    document = solution.to_dict()
+    tamper(document["certificates"][-1]["cases"][0])
+    assert not ks.check(document, FULL).holds
+
+
+def test_greedy_refutes_an_empty_plan():
+    small, large = (ks.cluster(ks.node("a", cpu=cpu), ks.pod("p").req(cpu="2")) for cpu in "14")
+    document = ks.solve(small).to_dict() | {"certificates": []}
+    assert "refuted: greedy reaches 1" in [c["how"] for c in ks.check(document, large).to_dict()["claims"]]
+
+
+# In a process of its own, because OR-Tools bundles another build of HiGHS.
+HIGHS = """import highspy, sys
+for file in sys.argv[1:]:
+    h = highspy.Highs(); h.silent(); h.readModel(file); h.run(); print(round(h.getObjectiveValue()))"""
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not find_spec("highspy"), reason="highspy is not installed")
+def test_highs_solves_the_export_to_the_same_value(tmp_path):
+    values = {}
+    for k, (instance, tier) in enumerate(
+        [(FULL, 0), (FULL, 2), ("zone-spread-dead-end", 0), ("rack-training-job", 0)]
+    ):
+        file, name = tmp_path / f"{k}.mps", ks.greedy(instance).plan.tiers[tier].name
+        values[file] = (
+            ks.solve(instance, export_model=file, export_tier=name, workers=1).plan.tiers[tier].value
+        )
+    found = subprocess.check_output([sys.executable, "-c", HIGHS, *values])
+    assert list(map(int, found.split())) == list(values.values())
+
+
+def test_the_proto_has_names_and_the_same_optimum(tmp_path):
+    ks.solve(FULL, export_model=tmp_path / "m.pbtxt", workers=1)
+    model, solver = cp_model.CpModel(), cp_model.CpSolver()
+    model.proto.parse_text_format((tmp_path / "m.pbtxt").read_text())
+    solver.solve(model)
+    assert (solver.objective_value, model.proto.variables[0].name) == (2, "y[default/high-0,a]")

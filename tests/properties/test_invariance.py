@@ -1,0 +1,85 @@
+"""What must not matter does not: the order of the input, and the names of nodes.
+
+Proven tiers of admissible plans are compared.  (Greedy breaks ties by name and by order in the input, so an
+outcome of its own that is no plan may differ.)
+"""
+
+from dataclasses import fields, replace
+from functools import cache
+from random import Random
+
+import pytest
+from support.assertions.plans import SHORT, check_same, most_are_proven
+from support.builders.core import KEYS
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.groups import tiny_groups
+from support.generators.rounds import small, tiny
+from support.sweeps import few_or_all
+
+from kubestow.solver.api import solve
+
+ROUNDS = [
+    *((tiny, seed) for seed in range(few_or_all(24, 60))),
+    *((small, seed) for seed in range(few_or_all(10, 30))),
+    *((tiny_groups, seed) for seed in range(few_or_all(16, 40))),
+]
+WITH_DEVICES = [(make, seed) for make in (tiny_devices, tiny_mixed) for seed in range(few_or_all(16, 40))]
+
+
+@cache
+def as_it_is(make, seed):
+    """The plan of a round before any change."""
+    return solve(make(seed), SHORT)
+
+
+def shuffled(snapshot, rng):
+    """The same objects in another order."""
+
+    def mixed(objects):
+        return tuple(rng.sample(objects, len(objects)))
+
+    lists = {item.name: getattr(snapshot, item.name) for item in fields(snapshot)}
+    return replace(snapshot, **{name: mixed(of) for name, of in lists.items() if isinstance(of, tuple)})
+
+
+def renamed(snapshot, rng):
+    """The same cluster with other names of nodes, whose order by name is another one too."""
+    numbers = rng.sample(range(100), len(snapshot.nodes))
+    names = {node.name: f"host-{number:02}" for node, number in zip(snapshot.nodes, numbers, strict=True)}
+
+    def node(item):
+        labels = dict(item.metadata.labels)
+        if KEYS["hostname"] in labels:
+            labels[KEYS["hostname"]] = names[item.name]
+        meta = item.metadata.model_copy(update={"name": names[item.name], "labels": labels})
+        return item.model_copy(update={"metadata": meta})
+
+    def pod(item):
+        if not item.spec.node_name:
+            return item
+        spec = item.spec.model_copy(update={"node_name": names[item.spec.node_name]})
+        return item.model_copy(update={"spec": spec})
+
+    return replace(snapshot, nodes=tuple(map(node, snapshot.nodes)), pods=tuple(map(pod, snapshot.pods)))
+
+
+@pytest.mark.parametrize(
+    "make, seed, change",
+    [
+        *((make, seed, change) for make, seed in ROUNDS for change in (shuffled, renamed)),
+        # devices carry the names of their nodes in many places
+        *((make, seed, shuffled) for make, seed in WITH_DEVICES),
+    ],
+)
+def test_the_values_stay(make, seed, change):
+    """Every tier that is proven has the same value after the change."""
+    changed = change(make(seed), Random(seed))
+    before, after = as_it_is(make, seed), solve(changed, SHORT)
+    if before.stats.admissible and after.stats.admissible:
+        check_same(changed, before, after)
+
+
+@pytest.mark.slow
+def test_most_of_the_rounds_are_compared():
+    """Few rounds have an inadmissible outcome of greedy's as their answer, or are not proven in time."""
+    assert most_are_proven([(make(seed), as_it_is(make, seed)) for make, seed in (*ROUNDS, *WITH_DEVICES)])

@@ -1,0 +1,50 @@
+"""Local search, the pool relaxation and the final passes, on rounds of every constraint family."""
+
+from dataclasses import replace
+from itertools import count
+from random import Random
+
+import pytest
+from support.assertions.plans import OPTIONS, PLENTY, check_optimal
+from support.generators.devices import small_mixed
+from support.generators.families import TINY, supported_cluster
+from support.generators.groups import small_groups
+from support.generators.guards import tiny_guards
+from support.generators.rounds import small
+from support.generators.volumes import small_volumes
+from support.generators.whole_groups import tiny_wholes
+from support.runners.search_params import search_with
+from support.sweeps import few_or_all
+
+from kubestow.framework.state.moves import Deallocate
+from kubestow.solver.api import solve_round
+from kubestow.solver.deadline import use_clock
+from kubestow.solver.plans.replay import follow, inadmissible
+from kubestow.solver.polish import reprieve
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", range(50000, 50000 + few_or_all(3, 200)))
+def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
+    search_with(monkeypatch, small_model=0)
+    snapshot = make(seed)
+    supported_cluster(snapshot)
+    check_optimal(snapshot, replace(OPTIONS, work_limit=PLENTY))
+
+
+@pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])
+@pytest.mark.parametrize("seed", range(few_or_all(6, 100)))
+def test_no_victim_can_stay_wherever_the_search_stops(make, seed, monkeypatch):
+    """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
+    if seed % 2:
+        search_with(monkeypatch, small_model=0)
+        monkeypatch.setattr(reprieve, "_FEW_STEPS", 0)
+    ticks = count()
+    with use_clock(lambda: next(ticks) / 1000):
+        solved = solve_round(make(seed), replace(OPTIONS, time_limit=Random(seed).randint(1, 300) / 1000))
+    cluster, outcome = solved.cluster, solved.outcome
+    assert solved.plan.stats.verified
+    for victim in outcome.victims if outcome.admissible else ():
+        moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod != victim]
+        needed = follow(cluster, moves, outcome.allocations).fault or any(inadmissible(cluster, moves))
+        assert needed or cluster.pods[victim].terminating, cluster.pods[victim].key

@@ -1,0 +1,95 @@
+"""No admissible plan beats a bound of the node relaxation, on tiny rounds of every constraint family."""
+
+from functools import partial
+from random import Random
+
+import numpy as np
+import pytest
+from support.generators.families import TINY
+from support.oracle import exhaustive
+from support.runners.kernels import compiled, model_of
+from support.sweeps import few_or_all
+
+from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.backends.cpsat import new_solver
+from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.node_relaxation.integer_form import IntegerForm
+from kubestow.solver.node_relaxation.master import Master
+from kubestow.solver.node_relaxation.program import build_program
+from kubestow.solver.node_relaxation.rack_blocks import RackBlocks
+from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+from kubestow.solver.node_relaxation.rounding import counts_of
+from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.work import metering
+
+ROUNDS = 12
+SEEDS = range(80002, 80002 + few_or_all(3, 300))
+
+
+def admissible_costs(model):
+    """Return the distinct costs of a round's admissible plans, the optimum first."""
+    names = model.costs.names
+    return sorted(
+        {
+            tuple(model.costs.cost(k + 1, tiers.get(name, (None, 0))[1]) for k, name in enumerate(names))
+            for tiers in exhaustive.all_tiers(model.problem.cluster)
+        }
+    )
+
+
+def limits_above(plans, tier, random):
+    """Return the optimum's costs above a tier, and those of up to two worse plans."""
+    best, *worse = sorted({costs[:tier] for costs in plans})
+    return [best, *random.sample(worse, min(len(worse), 2))]
+
+
+def check_bound(bound, plans, tier):
+    """Check a bound, as a function of the costs above its tier, against every plan."""
+    for costs in plans:
+        assert bound(costs[:tier]) <= costs[tier], f"tier {tier} of the plan with costs {costs}"
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", SEEDS)
+def test_no_admissible_plan_beats_a_bound(make, seed):
+    """Every cut of both forms is checked, and then the bounds that `NodeRelaxation` makes of them."""
+    model, random, kernel = model_of(make(seed)), Random(seed), compiled(relaxation_kernel)
+    plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
+    relaxation = NodeRelaxation(model, kernel, seed)
+    for tier in range(len(model.costs.names) - 1):
+        for given in limits_above(plans, tier, random):
+            for patterns in (False, True):
+                master = Master(program, given, kernel, seed, patterns=patterns)
+                master.start_from(*counts_of(model, program, start))
+                for _ in range(ROUNDS):
+                    master.solve_restricted()
+                    if patterns:
+                        master.improve_patterns(1_000, np.random.default_rng(seed), NEVER)
+                        master.solve_restricted()
+                    check_bound(master.price(random.choice([1, 100_000]), NEVER).bound, plans, tier)
+            with metering():
+                cost = min(costs[tier] for costs in plans if costs[:tier] == given)
+                relaxation.improve(given, cost + 1, start, Deadline.after(0.03))
+            check_bound(relaxation.bound, plans, tier)
+
+
+@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("seed", SEEDS[: few_or_all(2, 100)])
+def test_no_admissible_plan_beats_the_integer_form_or_its_rack_blocks(make, seed):
+    model = model_of(make(seed))
+    plans, program = admissible_costs(model), build_program(model)
+    solver = partial(new_solver, SolveOptions(workers=1))
+    for tier in range(len(model.costs.names) - 1):
+        for given in limits_above(plans, tier, Random(seed)):
+            cost = min(costs[tier] for costs in plans if costs[:tier] == given)
+            with metering():
+                form = IntegerForm(program, given)
+                racks = RackBlocks(form, np.arange(len(program.capacity)) // 2)
+                racks.improve(cost + 2, solver, Deadline.after(0.05))
+                result = form.solve(cost + 2, solver(10), racks.cuts)
+            assert result.complete
+            assert racks.bound + program.forced[tier + 1] <= result.bound <= cost, (
+                f"tier {tier}, given {given}"
+            )

@@ -1,0 +1,45 @@
+"""Quotas and queue preemption: every tier equals the exhaustive search's, and the linear rows are valid."""
+
+from collections import Counter
+
+import pytest
+from support.assertions.plans import check_optimal
+from support.generators.quotas import tiny_quotas
+from support.oracle.exhaustive import best_plan
+from support.sweeps import few_or_all
+
+from kubestow.encoders.build import build_problem
+from kubestow.encoders.quota_rows import quota_rows
+from kubestow.framework.build import build_cluster
+from kubestow.framework.state.moves import bound_nodes, pods_leaving
+
+SEEDS = range(few_or_all(40, 600))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_plan_equals_the_exhaustive_search(seed):
+    check_optimal(tiny_quotas(seed))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_best_plan_satisfies_the_linear_rows(seed):
+    cluster = build_cluster(tiny_quotas(seed))
+    moves = best_plan(cluster).moves
+    placed, evicted = bound_nodes(moves), pods_leaving(moves)
+    for row in quota_rows(build_problem(cluster)):
+        taken = sum(
+            amount for cls, nodes, amount in row.placed for i in cls.pods if i in placed and nodes[placed[i]]
+        )
+        released = sum(amount * len(evicted.intersection(victim.pods)) for victim, amount in row.released)
+        assert taken - released <= row.limit
+
+
+@pytest.mark.slow
+def test_rounds_cover_binding_quotas_and_preemption():
+    seen = Counter()
+    for seed in range(40):
+        cluster = build_cluster(tiny_quotas(seed))
+        problem = build_problem(cluster)
+        seen["binding"] += bool(quota_rows(problem))
+        seen["evicting"] += bool(pods_leaving(best_plan(cluster).moves))
+    assert min(seen.values()) >= 5, seen

@@ -1,0 +1,166 @@
+"""A preemptor may wait for a terminating pod of any priority, unless that pod is stuck."""
+
+import json
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from random import Random
+
+import pytest
+from support.assertions.plans import check_optimal
+from support.builders.core import budget, cluster, node, pod
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.eviction_limits import tiny_limits
+from support.generators.groups import tiny_groups
+from support.generators.rounds import tiny
+from support.generators.terminating import with_terminating_pods
+from support.generators.volumes import tiny_volumes
+from support.generators.whole_groups import tiny_wholes
+from support.generators.why import OPTIONS
+from support.sweeps import few_or_all
+
+import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.state.moves import Bind, Leave
+from kubestow.framework.state.state import State
+from kubestow.instances.clock import Clock
+from kubestow.models.kubernetes.meta import Condition
+from kubestow.planners.certificates.search import certificates_of
+from kubestow.planners.certificates.verifier import certifiable
+from kubestow.planners.check.documents import check_document
+from kubestow.planners.check.plans import check_plan
+from kubestow.planners.diagnosis.why.question import why
+from kubestow.reports.why import why_report
+from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.deadline import Deadline
+from kubestow.solver.plans.nominations import derive_nominations
+from kubestow.solver.plans.objective import valuate
+from kubestow.solver.polish.candidate import Candidate
+from kubestow.solver.polish.reprieve import drop_needless_waits
+from kubestow.solver.warm import is_restriction
+
+NODE = node("a", cpu="4")
+NEW = pod("new").req(cpu="1").priority(900).tolerate("")
+OLD = pod("old").req(cpu="1").priority(900).on("a")
+DATABASE = [pod("db").label(app="db").req(cpu="3").on("a"), budget("db", app="db", allowed=0)]
+ROLLOUT = cluster(NODE, OLD.terminating(), NEW, DATABASE)
+FULL_NODE = [node("a", cpu="1"), NEW]
+
+
+def with_ready_condition(snapshot, status):
+    [only] = snapshot.nodes
+    conditions = (Condition(type="Ready", status=status),)
+    changed = only.model_copy(update={"status": only.status.model_copy(update={"conditions": conditions})})
+    return replace(snapshot, nodes=(changed,))
+
+
+STUCK = {
+    "overdue": cluster(NODE, OLD.terminating(minutes_ago=6), NEW, DATABASE),
+    "unreachable": cluster(NODE.taint("node.kubernetes.io/unreachable"), OLD.terminating(), NEW, DATABASE),
+    "not-ready": cluster(NODE.taint("node.kubernetes.io/not-ready"), OLD.terminating(), NEW, DATABASE),
+    "Ready=Unknown": with_ready_condition(ROLLOUT, "Unknown"),
+    "Ready=False": with_ready_condition(ROLLOUT, "False"),
+}
+
+
+@pytest.mark.parametrize("priority, minutes_ago", [(900, 0), (2000, 0), (900, 5)])
+def test_preemptor_waits_for_terminating_pod_instead_of_evicting(priority, minutes_ago):
+    old = OLD.priority(priority).terminating(minutes_ago=minutes_ago)
+    optimal, greedy = check_optimal(with_ready_condition(cluster(NODE, old, NEW, DATABASE), "True"))
+    assert [(item.pod, item.victims) for item in optimal.nominations] == [("default/new", ("default/old",))]
+    assert optimal.evictions == ()
+    assert [item.pod for item in greedy.evictions] == ["default/db"]
+
+
+@pytest.mark.parametrize("snapshot", STUCK.values(), ids=STUCK)
+def test_stuck_pod_of_equal_priority_is_not_awaited(snapshot):
+    optimal, _ = check_optimal(snapshot)
+    assert [item.pod for item in optimal.evictions] == ["default/db"]
+
+
+def test_stuck_pod_of_lower_priority_is_awaited_as_by_greedy():
+    optimal, greedy = check_optimal(cluster(FULL_NODE, OLD.priority(0).terminating(minutes_ago=60)))
+    assert optimal.placed() == greedy.placed() == {"default/new": "a"}
+
+
+def test_pod_that_never_preempts_does_not_wait():
+    optimal, _ = check_optimal(cluster(node("a", cpu="1"), OLD.terminating(), NEW.never()))
+    assert optimal.placed() == {}
+
+
+def test_replay_rejects_waiting_for_stuck_pod():
+    optimal, _ = check_optimal(ROLLOUT)
+    assert "no preemptor" in check_plan(STUCK["overdue"], optimal)[0].how
+
+
+def test_bounds_are_not_reused_after_a_pod_becomes_stuck():
+    later = replace(ROLLOUT, now=ROLLOUT.now + timedelta(minutes=6))
+    assert not is_restriction(build_cluster(later), build_cluster(ROLLOUT))
+
+
+def test_grace_period_does_not_advance_the_time_of_the_round():
+    clock = Clock()
+    clock.look_at({"deletionTimestamp": "2026-03-01T09:00:00Z", "deletionGracePeriodSeconds": 3600})
+    assert clock.newest == datetime(2026, 3, 1, 8, tzinfo=UTC)
+
+
+def verified_answer(snapshot):
+    answer = json.loads(json.dumps(why(snapshot, "default/new", OPTIONS)))
+    assert all(finding.holds is not False for finding in check_document(snapshot, answer))
+    return answer
+
+
+def test_why_reports_awaited_pod_as_terminating():
+    answer = verified_answer(ROLLOUT)
+    assert answer["terminating"] == ["default/old"]
+    lines = [str(line) for line in why_report(answer).renderables]
+    assert lines[1:] == ["It waits for default/old to finish terminating.", "kube-scheduler also places it."]
+
+
+def test_why_names_stuck_pod_and_its_proof_fails_for_leaving_pod():
+    answer = verified_answer(cluster(FULL_NODE, OLD.terminating(minutes_ago=60)))
+    assert "terminating" in {reason["kind"] for reason in answer["core"]}
+    findings = check_document(cluster(FULL_NODE, OLD.terminating()), answer)
+    assert any(finding.holds is False for finding in findings)
+
+
+def test_why_names_preemption_policy_that_prevents_waiting():
+    answer = verified_answer(cluster(node("a", cpu="1"), OLD.terminating(), NEW.never()))
+    assert "preemptionPolicy" in {reason["kind"] for reason in answer["core"]}
+
+
+@pytest.mark.parametrize("minutes_ago, conditional", [(60, False), (0, True)])
+def test_version_1_certificate_verifies_under_its_own_rule(minutes_ago, conditional):
+    # With a stuck pod both versions have the same rows, so these are the multipliers of version 1.
+    solved = solve_round(STUCK["overdue"], SolveOptions(workers=1, work_limit=60))
+    plan, wanted = solved.plan, [tier for tier in solved.plan.tiers if certifiable(solved.cluster, tier)]
+    found = certificates_of(solved.cluster, plan, wanted, Deadline.after(600))
+    certificates = tuple(item.model_copy(update={"relaxation": 1}) for item in found)
+    snapshot = cluster(NODE, OLD.terminating(minutes_ago=minutes_ago), NEW, DATABASE)
+    findings = check_plan(snapshot, plan.model_copy(update={"certificates": certificates}))
+    verified = [finding for finding in findings if finding.how.startswith("verified by its certificate")]
+    assert len(verified) == len(certificates) > 0
+    assert all(("if no pod waits" in finding.claim) == conditional for finding in verified)
+
+
+def test_current_certificate_fails_if_a_pod_may_be_awaited():
+    plan = ks.solve(STUCK["overdue"], workers=1, work_limit=60).plan
+    assert any(finding.holds is False for finding in check_plan(ROLLOUT, plan))
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
+@pytest.mark.parametrize(
+    "make", [tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_limits, tiny_volumes, tiny_wholes]
+)
+def test_rounds_with_terminating_pods_match_the_exhaustive_search(make, seed):
+    check_optimal(with_terminating_pods(make(seed), Random(seed)))
+
+
+def test_plan_waits_only_for_terminating_pods_that_are_in_the_way():
+    unrelated = pod("unrelated").req(cpu="100m").priority(900).on("a").terminating()
+    solved = solve_round(cluster(node("a", cpu="1100m"), unrelated, OLD.terminating(), NEW), OPTIONS)
+    index, state = solved.cluster.pod_index, State.initial(solved.cluster)
+    needed = [Leave(index["default/old"]), Bind(index["default/new"], 0)]
+    outcome = derive_nominations(solved.cluster, state, [Leave(index["default/unrelated"]), *needed], {})
+    plan = Candidate(solved.cluster, outcome, valuate(solved.cluster, outcome), "none")
+    drop_needless_waits(plan)
+    assert list(plan.outcome.moves) == list(solved.outcome.moves) == needed

@@ -1,0 +1,1 @@
+"""Assertions about plans and traces that several test files share."""

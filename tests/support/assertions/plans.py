@@ -1,0 +1,111 @@
+"""The promises as assertions; what fails is told with the instance that failed."""
+
+from dataclasses import replace
+
+from kubestow.framework.build import build_cluster
+from kubestow.solver.api import SolveOptions, solve, solve_both
+from kubestow.solver.plans.replay import replay
+from support.builders.core import manifest
+from support.oracle.exhaustive import best_plan
+from support.runners.moves import in_words
+
+PLENTY = 600.0
+"""Seconds that no search of a tiny round comes near: it ends by proof, however busy the machine is."""
+
+OPTIONS = SolveOptions(workers=1, seed=0, time_limit=PLENTY)
+"""One worker and a seed: the same run everywhere."""
+
+SHORT = replace(OPTIONS, work_limit=2)
+"""Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
+
+HURRIED = replace(OPTIONS, work_limit=0.5)
+"""For what holds at any time limit: that no plan is worse than greedy's."""
+
+
+def solve_and_replay(snapshot, options=OPTIONS):
+    """Solve a round with both schedulers and replay both plans on a cluster of its own.
+
+    Returns
+    -------
+    (Plan, Plan)
+        The optimal plan and greedy's.
+    """
+    optimal, greedy = solve_both(snapshot, options)
+    replay(build_cluster(snapshot), optimal, options.prefer)
+    replay(build_cluster(snapshot), greedy, options.prefer)
+    return optimal, greedy
+
+
+def check_optimal(snapshot, options=OPTIONS):
+    """Hold the optimal plan of a tiny round to the exhaustive search, tier by tier; return both plans."""
+    optimal, greedy = solve_and_replay(snapshot, options)
+    best = best_plan(build_cluster(snapshot), options.prefer)
+    names = [tier.name for tier in optimal.tiers]
+    strangers = [name for name in best.tiers if name not in names]
+    assert not strangers, told(snapshot, f"the plan has no tiers {strangers}")
+    reached = {name: value for name, (_, value) in best.tiers.items()}
+    wanted = {name: reached.get(name, 0) for name in names}
+    if not greedy.stats.admissible and greedy.vector() < costs_of(optimal, wanted):
+        # greedy's outcome is no plan, but better than every plan: it is the answer, and is said to be none
+        wanted = {tier.name: tier.value for tier in greedy.tiers}
+        assert not optimal.stats.admissible, told(snapshot, "greedy's inadmissible outcome is better")
+    else:
+        assert optimal.stats.admissible, told(snapshot, "greedy's inadmissible outcome is not better")
+    found = {tier.name: tier.value for tier in optimal.tiers}
+    differing = next((name for name in names if found[name] != wanted[name]), None)
+    assert differing is None, told(
+        snapshot,
+        f"{differing}: the plan has {found[differing]}, the exhaustive search {wanted[differing]}"
+        if differing
+        else "",
+        best,
+        optimal,
+    )
+    open_tiers = [tier.name for tier in optimal.tiers if not tier.proven or tier.bound != tier.value]
+    assert not open_tiers, told(snapshot, f"not proven: {open_tiers}", best, optimal)
+    assert optimal.status == "OPTIMAL"
+    return optimal, greedy
+
+
+def check_same(snapshot, one, other):
+    """Hold two plans of one round to equal values, tier by tier, as far as both are proven."""
+    for a, b in zip(one.tiers, other.tiers, strict=True):
+        if not (a.proven and b.proven):
+            return
+        assert a.name == b.name
+        assert a.value == b.value, told(snapshot, f"{a.name}: {a.value} became {b.value}", plan=other)
+
+
+def most_are_proven(solved):
+    """Whether 90 % of the (snapshot, plan) pairs have an admissible plan with a proven first tier.
+
+    Open rounds are retried with more time, so a busy machine delays the answer but does not change it.
+    """
+
+    def proven(plan):
+        return plan.stats.admissible and plan.tiers[0].proven
+
+    unproven = [snapshot for snapshot, plan in solved if not proven(plan)]
+    for seconds in (20, PLENTY):
+        if len(unproven) > 0.1 * len(solved):
+            options = replace(OPTIONS, time_limit=seconds, tiers=1)
+            unproven = [snapshot for snapshot in unproven if not proven(solve(snapshot, options))]
+    return len(unproven) <= 0.1 * len(solved)
+
+
+def costs_of(plan, values):
+    """Order values by a plan's tiers so that the smaller vector is the better one."""
+    return tuple(-values[t.name] if t.sense == "max" else values[t.name] for t in plan.tiers)
+
+
+def told(snapshot, fault, best=None, plan=None):
+    """Write a failure down so that it can be run again."""
+    lines = [f"{snapshot.name}: {fault}"]
+    if plan is not None:
+        lines.append(f"plan:  {[step.model_dump() for step in plan.steps]}")
+        lines += [f"       {t.name} = {t.value}, bound {t.bound}" for t in plan.tiers if t.value or t.bound]
+    if best is not None:
+        cluster = build_cluster(snapshot)
+        lines.append(f"exhaustive: {in_words(cluster, best.moves)}")
+        lines += [f"       {name} = {value}" for name, (_, value) in best.tiers.items() if value]
+    return "\n".join([*lines, manifest(snapshot)])

@@ -1,0 +1,1 @@
+"""Kubernetes objects and small clusters, built by hand."""

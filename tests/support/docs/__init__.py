@@ -1,0 +1,1 @@
+"""Tools that generate and check parts of the manual."""

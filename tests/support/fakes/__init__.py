@@ -1,0 +1,1 @@
+"""Stand-ins for an API server, kubectl and a study's runs."""

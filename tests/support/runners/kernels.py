@@ -1,0 +1,24 @@
+"""The array model of a round, and the compiled kernels."""
+
+import pytest
+
+from kubestow.encoders.build import build_problem
+from kubestow.solver.deadline import NEVER
+from kubestow.solver.kernel.compiler import load_kernel
+from kubestow.solver.search.array_search import array_model
+from kubestow.solver.work import metering
+from support.generators.families import supported_cluster
+
+
+def compiled(module):
+    """Return a module's kernel, compiling it if the cache lacks it."""
+    with metering():
+        return load_kernel(module, NEVER)
+
+
+def model_of(snapshot):
+    """Return the array model of a round; skip the test if it has none."""
+    model = array_model(build_problem(supported_cluster(snapshot)))
+    if model is None:
+        pytest.skip("the round has no array model")
+    return model
