@@ -15,7 +15,7 @@ TESTS = Path(__file__).parents[1] / "tests"
 def swept() -> list[str]:
     """Return the files of tests that have a sweep, in order."""
     files = sorted(TESTS.rglob("test_*.py"))
-    return [str(file.relative_to(TESTS)) for file in files if "few_or_all(" in file.read_text()]
+    return [str(file.relative_to(TESTS)) for file in files if "support.sweeps import" in file.read_text()]
 
 
 def measure(file: str) -> dict[str, Any]:

@@ -1,10 +1,7 @@
-"""The promises with devices in the mix, and with devices and pod groups."""
-
-from dataclasses import replace
+"""Optimal plans of hand-written rounds with devices, and with devices and pod groups."""
 
 import pytest
-from hypothesis import given, settings
-from support.assertions.plans import HURRIED, check_optimal, solve_and_replay, told
+from support.assertions.plans import check_optimal
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import (
     alternative,
@@ -19,62 +16,6 @@ from support.builders.devices import (
     user,
     zone,
 )
-from support.generators.devices import (
-    small_devices,
-    small_mixed,
-    tiny_device_rounds,
-    tiny_devices,
-    tiny_mixed,
-)
-from support.oracle.exhaustive import best_plan
-from support.sweeps import few_or_all
-
-from kubestow.framework.build import build_cluster
-from kubestow.models.kubernetes.kube_version import KubeVersion
-
-EXHAUSTIVE = [
-    *((tiny_devices, seed) for seed in range(few_or_all(80, 220))),
-    *((tiny_mixed, seed) for seed in range(few_or_all(40, 80))),
-]
-NEVER_WORSE = [
-    *((small_devices, seed) for seed in range(few_or_all(25, 200))),
-    *((small_mixed, seed) for seed in range(few_or_all(15, 80))),
-]
-
-
-@pytest.mark.parametrize("make, seed", EXHAUSTIVE)
-def test_the_plan_equals_the_exhaustive_search(make, seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(make(seed))
-
-
-@pytest.mark.parametrize("seed", range(3000, 3000 + few_or_all(25, 60)))
-def test_the_plan_equals_the_exhaustive_search_in_1_34(seed):
-    check_optimal(replace(tiny_devices(seed), kube_version=KubeVersion.V1_34))
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(15, 30))
-@given(snapshot=tiny_device_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("make, seed", NEVER_WORSE)
-def test_the_plan_is_never_worse_than_greedys(make, seed):
-    """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
-    snapshot = make(seed)
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-@pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(25, 60)))
-def test_pods_of_one_class_are_alike(seed):
-    """The exhaustive search finds the same, whether it takes equal pods as equal or tries every one."""
-    snapshot = tiny_devices(seed)
-    by_class, one_by_one = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == one_by_one.tiers, told(snapshot, "pods of one class differ")
-
 
 GPU = device_class("gpu")
 HIGH = 10

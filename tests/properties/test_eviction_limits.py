@@ -6,12 +6,11 @@ Each row is one round with its exact optimum, a comment says why; tiers that a r
 from dataclasses import replace
 
 import pytest
-from hypothesis import given, settings
 from support.assertions.expected_optima import Row, both_engines, evicted, high, low, scheduled, violations
-from support.assertions.plans import OPTIONS, check_optimal, check_same, solve_and_replay
+from support.assertions.plans import OPTIONS, check_same, solve_and_replay
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node
-from support.generators.eviction_limits import tiny_limit_rounds, tiny_limits
+from support.generators.eviction_limits import tiny_limits
 from support.generators.rounds import tiny
 from support.runners.decomposition import APART, WHOLE, parts_of, solved
 from support.sweeps import few_or_all
@@ -139,24 +138,6 @@ ROWS = [
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
 def test_the_best_plan_within_the_limits(row, engine):
     assert engine(row.snapshot) == row.tiers
-
-
-@pytest.mark.parametrize("seed", range(50))
-def test_the_plan_equals_the_exhaustive_search(seed):
-    check_optimal(tiny_limits(seed))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(50, few_or_all(75, 150)))
-def test_many_plans_equal_the_exhaustive_search(seed):
-    check_optimal(tiny_limits(seed))
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(15, 30))
-@given(snapshot=tiny_limit_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
 
 
 @pytest.mark.slow

@@ -3,22 +3,21 @@
 The exhaustive search knows plans alone, so these rounds stand apart from the other tables.
 """
 
-from dataclasses import dataclass, replace
-from random import Random
+from dataclasses import dataclass
 
 import pytest
 from support.assertions.expected_optima import evicted, high, low, scheduled
 from support.assertions.plans import check_optimal
-from support.builders.core import NOW, cluster, node
+from support.builders.core import cluster, node
 from support.builders.devices import claim as device_claim
 from support.builders.devices import device_class, gpu, request, slice_on, user
 from support.generators.rounds import tiny
+from support.generators.variants import preempting
 from support.oracle.exhaustive import best_plan
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.runs.explain import explain
 from kubestow.framework.runs.trace import trace
-from kubestow.models.kubernetes.meta import Condition
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -111,40 +110,14 @@ def test_both_ends_are_in_the_table():
     assert won == [True, False, True]
 
 
-EVICTED = Condition(type="DisruptionTarget", status="True", reason="PreemptionByScheduler")
-
-
-def waiting(snapshot, rng):
-    """The same round in the midst of preemption: pods terminate for it, and pods are nominated."""
-    names = [item.name for item in snapshot.nodes]
-
-    def changed(item):
-        meta, status = item.metadata, item.status
-        if item.spec.node_name and rng.random() < 0.6:
-            meta = meta.model_copy(update={"deletion_timestamp": NOW})
-            status = status.model_copy(update={"conditions": (*status.conditions, EVICTED)})
-        if not item.spec.node_name and rng.random() < 0.8:
-            status = status.model_copy(update={"nominated_node_name": rng.choice(names)})
-        return item.model_copy(update={"metadata": meta, "status": status})
-
-    return replace(snapshot, pods=tuple(map(changed, snapshot.pods)))
-
-
-IN_THE_MIDST = [waiting(tiny(seed), Random(seed)) for seed in range(80)]
-
-
-@pytest.mark.parametrize("snapshot", IN_THE_MIDST, ids=lambda snapshot: snapshot.name)
-def test_a_round_in_the_midst_of_preemption_is_solved_to_the_optimum(snapshot):
-    check_optimal(snapshot)
-
-
 @pytest.mark.slow
 def test_many_of_these_rounds_have_pods_that_wait_on_their_node():
     """None of these pods is placed, and each is told why."""
     said = "not eligible due to a terminating pod on the nominated node."
-    waits = [greedy_outcome(build_cluster(snapshot))[0].waiting for snapshot in IN_THE_MIDST]
+    rounds = [preempting(tiny)(seed) for seed in range(80)]
+    waits = [greedy_outcome(build_cluster(snapshot))[0].waiting for snapshot in rounds]
     assert sum(map(bool, waits)) >= 5
-    for snapshot, mine in zip(IN_THE_MIDST, waits, strict=True):
+    for snapshot, mine in zip(rounds, waits, strict=True):
         cluster_, plan = build_cluster(snapshot), solve_greedy(snapshot)
         told = {item.pod: item.message for item in plan.unschedulable}
         assert all(told[cluster_.pods[i].key].endswith(said) for i in mine)

@@ -1,49 +1,8 @@
-"""The promises with trees of pod groups in the mix."""
+"""Optimal plans of hand-written rounds with trees of pod groups."""
 
 import pytest
-from hypothesis import given, settings
-from support.assertions.plans import HURRIED, check_optimal, solve_and_replay, told
+from support.assertions.plans import check_optimal
 from support.builders.core import cluster, composite, group, node, pod
-from support.generators.group_trees import small_trees, tiny_tree_rounds, tiny_trees
-from support.oracle.exhaustive import best_plan
-from support.sweeps import few_or_all
-
-from kubestow.framework.build import build_cluster
-
-# In these the affinity of pods leaves so many solutions without an order that no limit of a test is enough.
-ENDLESS = {15, 29, 125}
-
-
-FIRST = few_or_all(30, 60)
-
-
-@pytest.mark.parametrize("seed", sorted({*range(FIRST), *range(100, 100 + FIRST)} - ENDLESS))
-def test_the_plan_equals_the_exhaustive_search(seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(tiny_trees(seed))
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(8, 15))
-@given(snapshot=tiny_tree_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(20, 40)))
-def test_the_plan_is_never_worse_than_greedys(seed):
-    """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
-    snapshot = small_trees(seed)
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-@pytest.mark.parametrize("seed", range(1000, few_or_all(1008, 1015)))
-def test_pods_of_one_class_are_alike(seed):
-    """The exhaustive search finds the same, whether it takes equal pods as equal or tries every one."""
-    snapshot = tiny_trees(seed)
-    by_class, one_by_one = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == one_by_one.tiers, told(snapshot, "pods of one class differ")
 
 
 def racks(**cpu):
@@ -154,5 +113,5 @@ ROUNDS = {
 def test_small_rounds(name):
     objects, placed, evictions = ROUNDS[name]
     snapshot = cluster(*objects, release="1.37")
-    optimal, _ = check_optimal(snapshot) or solve_and_replay(snapshot)
+    optimal, _ = check_optimal(snapshot)
     assert (len(optimal.placed()), len(optimal.evictions)) == (placed, evictions)

@@ -1,64 +1,12 @@
-"""The promises with pod groups in the mix."""
-
-from dataclasses import replace
+"""Optimal plans of hand-written rounds with pod groups."""
 
 import pytest
-from hypothesis import given, settings
-from support.assertions.plans import HURRIED, check_optimal, solve_and_replay, told
+from support.assertions.plans import check_optimal
 from support.builders.core import cluster, group, node, pod, workload
-from support.generators.groups import small_groups, tiny_group_rounds, tiny_groups
 from support.oracle.exhaustive import best_plan
-from support.runners.groups import CURRENT, rack
-from support.sweeps import few_or_all
+from support.runners.groups import rack
 
 from kubestow.framework.build import build_cluster
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(50, 220)))
-def test_the_plan_equals_the_exhaustive_search(seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(tiny_groups(seed))
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(15, 30))
-@given(snapshot=tiny_group_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(30, 200)))
-def test_the_plan_is_never_worse_than_greedys(seed):
-    """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
-    snapshot = small_groups(seed)
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-def in_the_current_form(snapshot):
-    return replace(snapshot, configuration=cluster(configuration=CURRENT).configuration)
-
-
-@pytest.mark.parametrize("seed", range(2000, 2000 + few_or_all(15, 40)))
-def test_the_plan_equals_the_exhaustive_search_beside_the_current_form(seed):
-    """Greedy's other form, which preempts for groups, is another floor under the same optimum."""
-    check_optimal(in_the_current_form(tiny_groups(seed)))
-
-
-@pytest.mark.parametrize("seed", range(2000, 2000 + few_or_all(20, 60)))
-def test_the_plan_is_never_worse_than_the_current_forms(seed):
-    snapshot = in_the_current_form(small_groups(seed))
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-@pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(15, 40)))
-def test_pods_of_one_class_are_alike(seed):
-    """The exhaustive search finds the same, whether it takes equal pods as equal or tries every one."""
-    snapshot = tiny_groups(seed)
-    by_class, one_by_one = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == one_by_one.tiers, told(snapshot, "pods of one class differ")
-
 
 LOW = pod("v").req(cpu="4").priority(0)
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")

@@ -9,7 +9,7 @@ from functools import cache
 from random import Random
 
 import pytest
-from support.assertions.plans import SHORT, check_same, most_are_proven
+from support.assertions.plans import SHORT, check_bounds_agree, most_are_proven, skip_unless_admissible
 from support.builders.core import KEYS
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.groups import tiny_groups
@@ -75,8 +75,8 @@ def test_the_values_stay(make, seed, change):
     """Every tier that is proven has the same value after the change."""
     changed = change(make(seed), Random(seed))
     before, after = as_it_is(make, seed), solve(changed, SHORT)
-    if before.stats.admissible and after.stats.admissible:
-        check_same(changed, before, after)
+    skip_unless_admissible(before, after)
+    check_bounds_agree(changed, before, after)
 
 
 @pytest.mark.slow

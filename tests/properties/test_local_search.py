@@ -5,9 +5,8 @@ from itertools import count
 from random import Random
 
 import pytest
-from support.assertions.plans import OPTIONS, PLENTY, check_optimal
+from support.assertions.plans import OPTIONS
 from support.generators.devices import small_mixed
-from support.generators.families import TINY, supported_cluster
 from support.generators.groups import small_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
@@ -21,15 +20,6 @@ from kubestow.solver.api import solve_round
 from kubestow.solver.deadline import use_clock
 from kubestow.solver.plans.replay import follow, inadmissible
 from kubestow.solver.polish import reprieve
-
-
-@pytest.mark.parametrize("make", TINY)
-@pytest.mark.parametrize("seed", range(50000, 50000 + few_or_all(3, 200)))
-def test_with_local_search_first_the_plan_equals_the_exhaustive_search(make, seed, monkeypatch):
-    search_with(monkeypatch, small_model=0)
-    snapshot = make(seed)
-    supported_cluster(snapshot)
-    check_optimal(snapshot, replace(OPTIONS, work_limit=PLENTY))
 
 
 @pytest.mark.parametrize("make", [small, small_groups, small_mixed, small_volumes, tiny_guards, tiny_wholes])

@@ -8,7 +8,14 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from support.assertions.plans import SHORT, most_are_proven, told
+from support.assertions.plans import (
+    OPTIONS,
+    SHORT,
+    check_bounds_agree,
+    most_are_proven,
+    skip_unless_admissible,
+    told,
+)
 from support.builders.combined_rounds import side_by_side
 from support.generators.devices import small_mixed, tiny_devices, tiny_mixed
 from support.generators.groups import small_groups, tiny_groups
@@ -37,34 +44,9 @@ CHANGES = [shuffled, renamed, scaled, padded]
 
 OTHERWISE = {
     "another seed": replace(SHORT, seed=17),
-    "three workers": replace(SHORT, workers=3),
-    "hardly any time": replace(SHORT, time_limit=0.03),
+    "three workers": replace(OPTIONS, workers=3, time_limit=1),  # a work limit implies one worker
+    "hardly any time": replace(SHORT, work_limit=0.03),
 }
-
-
-def hold(snapshot, what, one, other):
-    """Hold the values of each of two plans to the bounds of the other.
-
-    The bound of a tier holds of every plan that is no worse in the tiers above.
-    """
-    names = [tier.name for tier in one.tiers]
-    assert names == [tier.name for tier in other.tiers], told(snapshot, f"{what}: other tiers", plan=other)
-    for mine, theirs in ((one, other), (other, one)):
-        for k, (bound, value) in enumerate(zip(costs(mine, "bound"), costs(theirs, "value"), strict=True)):
-            above = zip(costs(theirs, "value")[:k], costs(mine, "value")[:k], strict=True)
-            if not all(their <= my for their, my in above):
-                break
-            assert value >= bound, told(
-                snapshot, f"{what}: {mine.tiers[k]} and {theirs.tiers[k]}", plan=theirs
-            )
-    for a, b in zip(one.tiers, other.tiers, strict=True):
-        if not (a.proven and b.proven):
-            break
-        assert a.value == b.value, told(snapshot, f"{what}: {a} and {b}", plan=other)
-
-
-def costs(plan, what):
-    return [getattr(tier, what) * (-1 if tier.sense == "max" else 1) for tier in plan.tiers]
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)
@@ -74,11 +56,12 @@ def test_changes_that_must_not_matter(make, seed):
 
 def check_changes(snapshot, rng, changes=CHANGES):
     before = solve(snapshot, SHORT)
+    skip_unless_admissible(before)
     documents = written(snapshot)
     for change in changes:
         after = solve(read(change(documents, rng), snapshot), SHORT)
-        if before.stats.admissible and after.stats.admissible:
-            hold(snapshot, change.__name__, before, after)
+        if after.stats.admissible:
+            check_bounds_agree(snapshot, before, after, change.__name__)
 
 
 @pytest.mark.slow
@@ -89,11 +72,12 @@ def test_other_searches_of_the_same_round(make, seed):
 
 def check_searches(snapshot, otherwise=OTHERWISE):
     plans = {"usual": solve(snapshot, SHORT)}
+    skip_unless_admissible(plans["usual"])
     plans |= {what: solve(snapshot, options) for what, options in otherwise.items()}
     for what, plan in plans.items():
         for other in plans.values():
             if plan.stats.admissible and other.stats.admissible:
-                hold(snapshot, what, plan, other)
+                check_bounds_agree(snapshot, plan, other, what)
 
 
 def disjoint(snapshot):
@@ -112,8 +96,7 @@ def check_copies(snapshot):
     """Hold the plan of two copies to twice the values and bounds of one, as long as all above is proven."""
     twice = side_by_side(snapshot, snapshot, name=f"twice {snapshot.name}")
     one, two = solve(snapshot, SHORT), solve(twice, SHORT)
-    if not (one.stats.admissible and two.stats.admissible):
-        return False
+    skip_unless_admissible(one, two)
     for single, both in zip(one.tiers, two.tiers, strict=True):
         assert single.name == both.name
         sign = -1 if single.sense == "max" else 1
@@ -121,7 +104,6 @@ def check_copies(snapshot):
         assert sign * 2 * single.value >= sign * both.bound, told(twice, f"{single} and {both}", plan=two)
         if not (single.proven and both.proven):
             break
-    return True
 
 
 COPIED = [

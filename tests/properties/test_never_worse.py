@@ -3,10 +3,24 @@
 import pytest
 from hypothesis import given, settings
 from support.assertions.plans import HURRIED, solve_and_replay, told
+from support.generators.devices import small_devices, small_mixed
+from support.generators.group_trees import small_trees
+from support.generators.groups import small_groups
 from support.generators.rounds import small, small_rounds
-from support.sweeps import few_or_all
+from support.generators.variants import evicted_whole, group_preemption
+from support.generators.volumes import small_volumes
+from support.sweeps import cases, few_or_all, seeds
 
-SEEDS = range(few_or_all(50, 300))
+SWEEPS = [
+    (small, seeds(50, 300)),
+    (small_devices, seeds(25, 200)),
+    (small_mixed, seeds(15, 80)),
+    (small_volumes, seeds(25, 60)),
+    (small_groups, seeds(30, 200)),
+    (small_trees, seeds(20, 40)),
+    (group_preemption(small_groups), seeds(20, 60, first=2000)),
+    (evicted_whole(small_groups), seeds(15, 40)),
+]
 
 
 def check_not_worse(snapshot):
@@ -29,10 +43,10 @@ def check_not_worse(snapshot):
     return optimal, greedy
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-def test_the_plan_is_never_worse_than_greedys(seed):
+@pytest.mark.parametrize("generator, seed", cases(SWEEPS))
+def test_plan_of_seeded_round_is_no_worse_than_greedy(generator, seed):
     """Lexicographically at least as good, and both plans pass their replay."""
-    check_not_worse(small(seed))
+    check_not_worse(generator(seed))
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@ of a plan can see.
 
 import pytest
 from ortools.sat.python import cp_model
-from support.assertions.plans import SHORT, check_same
+from support.assertions.plans import SHORT, check_bounds_agree
 from support.builders.core import cluster, node, pod
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.groups import tiny_groups
@@ -44,7 +44,7 @@ def solve_twice(snapshot, without_presolve):
     """Solve with presolve and without it, and compare every tier; return how often CP-SAT was asked."""
     with_it = solve(snapshot, SHORT)
     made = without_presolve()
-    check_same(snapshot, with_it, solve(snapshot, SHORT))
+    check_bounds_agree(snapshot, with_it, solve(snapshot, SHORT))
     return len(made)
 
 

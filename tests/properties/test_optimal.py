@@ -1,32 +1,151 @@
-"""Optimal means optimal: on tiny rounds no admissible plan is better, and every tier is said to be proven."""
+"""On tiny rounds, every tier is proven and equals the exhaustive search's.
 
-from dataclasses import replace
+`SWEEPS` has one row for each combination of a generator and a configuration of the search.
+"""
+
+from dataclasses import dataclass, field, replace
 
 import pytest
 from hypothesis import given, settings
-from support.assertions.plans import OPTIONS, check_optimal
+from support.assertions.plans import OPTIONS, PLENTY, check_optimal
+from support.generators.devices import tiny_device_rounds, tiny_devices, tiny_mixed
+from support.generators.eviction_limits import tiny_limit_rounds, tiny_limits
+from support.generators.families import TINY, supported_cluster
+from support.generators.group_trees import tiny_tree_rounds, tiny_trees
+from support.generators.groups import tiny_group_rounds, tiny_groups
+from support.generators.guards import tiny_guard_rounds, tiny_guards
+from support.generators.list_attributes import list_attribute_seeds, tiny_list_attributes
+from support.generators.packing import tiny_packing
+from support.generators.partitions import tiny_partitions
+from support.generators.profiles import tiny_gated, tiny_profiled
+from support.generators.quotas import tiny_quotas
 from support.generators.rounds import tiny, tiny_rounds
-from support.runners.search_params import cp_sat_not_first
-from support.sweeps import few_or_all
+from support.generators.variants import (
+    evicted_whole,
+    group_preemption,
+    on_1_34,
+    preempting,
+    terminating,
+    weighted,
+)
+from support.generators.volumes import tiny_volume_rounds, tiny_volumes
+from support.generators.whole_groups import (
+    tiny_whole_rounds,
+    tiny_whole_trees,
+    tiny_wholes,
+    tiny_wholes_in_trees,
+)
+from support.runners.search_params import cp_sat_not_first, search_with
+from support.sweeps import few_or_all, seeds
 
-SEEDS = range(few_or_all(120, 600))
+from kubestow.solver.api import SolveOptions
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-def test_the_plan_equals_the_exhaustive_search(seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(tiny(seed))
+@dataclass(frozen=True)
+class Configuration:
+    """Options, overrides of `SearchParams`, and whether the search may start with CP-SAT."""
+
+    name: str
+    options: SolveOptions = OPTIONS
+    parameters: dict[str, int] = field(default_factory=dict)
+    cp_sat_first: bool = True
 
 
-@pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
-def test_several_workers_prove_the_same(seed, monkeypatch):
-    """Where one worker has not proven a small round soon, all of them search it, and in other ways."""
-    cp_sat_not_first(monkeypatch)
-    check_optimal(tiny(seed), replace(OPTIONS, workers=3))
+LARGE_MODEL = {"small_model": 0}
+DEFAULT = Configuration("default")
+THREE_WORKERS = Configuration("three-workers", replace(OPTIONS, workers=3), cp_sat_first=False)
+AS_LARGE = Configuration("as-large", parameters=LARGE_MODEL)
+AS_LARGE_METERED = Configuration("as-large-metered", replace(OPTIONS, work_limit=PLENTY), LARGE_MODEL)
+BOUNDS_FIRST = [
+    Configuration("bounds-first", cp_sat_first=False),
+    Configuration("bounds-first-as-large", parameters=LARGE_MODEL, cp_sat_first=False),
+]
+PREFERENCES = [Configuration(name, replace(OPTIONS, prefer=name)) for name in ("pack", "spread", "scores")]
+
+# In three of these rounds, pod affinity leaves too many solutions without a valid order for a test's limit.
+TREE_SEEDS = sorted({*seeds(30, 60), *seeds(30, 60, first=100)} - {15, 29, 125})
+WEIGHTED = [
+    weighted(tiny, "cpu"),
+    weighted(tiny_groups, "gangs"),
+    *(weighted(each, "annotation:worth") for each in (tiny, tiny_groups, tiny_devices, tiny_packing)),
+]
+TERMINATING = [
+    terminating(each)
+    for each in (tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_limits, tiny_volumes, tiny_wholes)
+]
+MAY_BE_UNSUPPORTED = (tiny_profiled, tiny_gated)
+
+SWEEPS = [
+    (tiny, DEFAULT, seeds(120, 600)),
+    (tiny_guards, DEFAULT, seeds(40, 200)),
+    (tiny_limits, DEFAULT, seeds(75, 150)),
+    (tiny_quotas, DEFAULT, seeds(40, 600)),
+    (tiny_volumes, DEFAULT, seeds(90, 250)),
+    (tiny_profiled, DEFAULT, seeds(40, 80)),
+    (tiny_gated, DEFAULT, seeds(25, 40)),
+    (tiny_devices, DEFAULT, seeds(80, 220)),
+    (tiny_mixed, DEFAULT, seeds(40, 80)),
+    (tiny_partitions, DEFAULT, seeds(60, 120)),
+    (tiny_list_attributes, DEFAULT, list_attribute_seeds(few_or_all(25, 50))),
+    (on_1_34(tiny_devices), DEFAULT, seeds(25, 60, first=3000)),
+    (tiny_groups, DEFAULT, seeds(50, 220)),
+    (group_preemption(tiny_groups), DEFAULT, seeds(15, 40, first=2000)),
+    (evicted_whole(tiny_groups), DEFAULT, seeds(15, 40)),
+    (tiny_trees, DEFAULT, TREE_SEEDS),
+    (tiny_wholes, DEFAULT, seeds(100, 300)),
+    (tiny_wholes_in_trees, DEFAULT, seeds(30, 80)),
+    (tiny_whole_trees, DEFAULT, seeds(30, 80)),
+    (preempting(tiny), DEFAULT, range(80)),
+    *((generator, DEFAULT, seeds(2, 60)) for generator in TERMINATING),
+    *((generator, DEFAULT, seeds(3, 58, first=2)[::2]) for generator in WEIGHTED),
+    *((generator, AS_LARGE, seeds(4, 59, first=1)[::2]) for generator in WEIGHTED),
+    *((generator, AS_LARGE_METERED, seeds(3, 200, first=50000)) for generator in TINY),
+    (tiny, THREE_WORKERS, seeds(15, 40)),
+    *((tiny, configuration, seeds(25, 120)) for configuration in PREFERENCES),
+    *((tiny_wholes, configuration, range(30, 38)) for configuration in PREFERENCES),
+    *((tiny, configuration, seeds(20, 60, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_groups, configuration, seeds(10, 25, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_devices, configuration, seeds(10, 25, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_mixed, configuration, seeds(8, 15, first=7000)) for configuration in BOUNDS_FIRST),
+]
+
+STRATEGIES = {
+    "plain": (tiny_rounds, few_or_all(40, 100)),
+    "guards": (tiny_guard_rounds, few_or_all(20, 60)),
+    "limits": (tiny_limit_rounds, few_or_all(15, 30)),
+    "volumes": (tiny_volume_rounds, few_or_all(20, 50)),
+    "devices": (tiny_device_rounds, few_or_all(15, 30)),
+    "groups": (tiny_group_rounds, few_or_all(15, 30)),
+    "trees": (tiny_tree_rounds, few_or_all(8, 15)),
+    "wholes": (tiny_whole_rounds, few_or_all(15, 30)),
+}
+
+
+@pytest.mark.parametrize(
+    "generator, configuration, seed",
+    [
+        pytest.param(generator, configuration, seed, id=f"{generator.__name__}-{configuration.name}-{seed}")
+        for generator, configuration, row_seeds in SWEEPS
+        for seed in row_seeds
+    ],
+)
+def test_plan_of_seeded_round_equals_exhaustive_search(generator, configuration, seed, monkeypatch):
+    snapshot = generator(seed)
+    if generator in MAY_BE_UNSUPPORTED:
+        supported_cluster(snapshot)
+    if not configuration.cp_sat_first:
+        cp_sat_not_first(monkeypatch)
+    if configuration.parameters:
+        search_with(monkeypatch, **configuration.parameters)
+    check_optimal(snapshot, configuration.options)
 
 
 @pytest.mark.slow
-@settings(max_examples=few_or_all(40, 100))
-@given(snapshot=tiny_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
+@pytest.mark.parametrize("strategy, examples", STRATEGIES.values(), ids=STRATEGIES)
+def test_plan_of_hypothesis_round_equals_exhaustive_search(strategy, examples):
+    @settings(max_examples=examples)
+    @given(snapshot=strategy)
+    def check(snapshot):
+        check_optimal(snapshot)
+
+    check()

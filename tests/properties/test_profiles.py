@@ -1,7 +1,4 @@
-"""Optimal means optimal under any profile: plugins and points switched off, split pods, gates off.
-
-The rounds are those of every family, with random configurations; what is refused by name is no round.
-"""
+"""Optimal plans under profiles that disable plugins or extension points."""
 
 from dataclasses import replace
 
@@ -10,8 +7,7 @@ from support.assertions.plans import OPTIONS, check_optimal, solve_and_replay
 from support.builders.core import KEYS, cluster, group, node, pod, workload
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
 from support.builders.storage import MAKE, bound, csi_node
-from support.generators.profiles import tiny_gated, tiny_profiled
-from support.sweeps import few_or_all
+from support.generators.profiles import tiny_profiled
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import unsupported
@@ -27,22 +23,6 @@ def without(*plugins, name="careless", **points):
 
 def careless(item):
     return item.scheduler("careless")
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(40, 80)))
-def test_the_plan_equals_the_exhaustive_search_under_random_profiles(seed):
-    snapshot = tiny_profiled(seed)
-    if unsupported(build_cluster(snapshot)):
-        pytest.skip("refused by name")
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(25, 40)))
-def test_the_plan_equals_the_exhaustive_search_with_random_gates_off(seed):
-    snapshot = tiny_gated(seed)
-    if unsupported(build_cluster(snapshot)):
-        pytest.skip("refused by name")
-    check_optimal(snapshot)
 
 
 BIG = pod("p").req(cpu="3")

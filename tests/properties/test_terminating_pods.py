@@ -3,20 +3,11 @@
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
-from random import Random
 
 import pytest
 from support.assertions.plans import check_optimal
 from support.builders.core import budget, cluster, node, pod
-from support.generators.devices import tiny_devices, tiny_mixed
-from support.generators.eviction_limits import tiny_limits
-from support.generators.groups import tiny_groups
-from support.generators.rounds import tiny
-from support.generators.terminating import with_terminating_pods
-from support.generators.volumes import tiny_volumes
-from support.generators.whole_groups import tiny_wholes
 from support.generators.why import OPTIONS
-from support.sweeps import few_or_all
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
@@ -145,14 +136,6 @@ def test_version_1_certificate_verifies_under_its_own_rule(minutes_ago, conditio
 def test_current_certificate_fails_if_a_pod_may_be_awaited():
     plan = ks.solve(STUCK["overdue"], workers=1, work_limit=60).plan
     assert any(finding.holds is False for finding in check_plan(ROLLOUT, plan))
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
-@pytest.mark.parametrize(
-    "make", [tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_limits, tiny_volumes, tiny_wholes]
-)
-def test_rounds_with_terminating_pods_match_the_exhaustive_search(make, seed):
-    check_optimal(with_terminating_pods(make(seed), Random(seed)))
 
 
 def test_plan_waits_only_for_terminating_pods_that_are_in_the_way():

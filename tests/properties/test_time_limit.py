@@ -35,7 +35,7 @@ def test_bounds_are_honest(make, seed, limit):
     """The bound of a tier admits the best known value, as long as the tiers above are equal."""
     snapshot = make(seed)
     best = in_time(make, seed)
-    optimal, greedy = solve_and_replay(snapshot, replace(SHORT, time_limit=limit))
+    optimal, greedy = solve_and_replay(snapshot, replace(SHORT, work_limit=limit))
     assert optimal.vector() <= greedy.vector(), told(snapshot, "worse than greedy", plan=optimal)
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
     if not (best.stats.admissible and optimal.stats.admissible):

@@ -1,45 +1,9 @@
-"""The promises with volumes in the mix."""
+"""Optimal plans of hand-written rounds with volumes."""
 
 import pytest
-from hypothesis import given, settings
-from support.assertions.plans import HURRIED, check_optimal, solve_and_replay, told
+from support.assertions.plans import check_optimal
 from support.builders.core import cluster, node, pod
 from support.builders.storage import WAIT, attachment, bound, claim, csi_node, volume
-from support.generators.volumes import small_volumes, tiny_volume_rounds, tiny_volumes
-from support.oracle.exhaustive import best_plan
-from support.sweeps import few_or_all
-
-from kubestow.framework.build import build_cluster
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(90, 250)))
-def test_the_plan_equals_the_exhaustive_search(seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(tiny_volumes(seed))
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(20, 50))
-@given(snapshot=tiny_volume_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(25, 60)))
-def test_the_plan_is_never_worse_than_greedys(seed):
-    """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
-    snapshot = small_volumes(seed)
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-@pytest.mark.parametrize("seed", range(1000, 1000 + few_or_all(30, 80)))
-def test_pods_of_one_class_are_alike(seed):
-    """The exhaustive search finds the same, whether it takes equal pods as equal or tries every one."""
-    snapshot = tiny_volumes(seed)
-    by_class, one_by_one = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == one_by_one.tiers, told(snapshot, "pods of one class differ")
-
 
 ROUNDS = {
     "the small claim leaves the large volume to the large one": (

@@ -1,17 +1,7 @@
-"""Weighted objectives against exhaustive search."""
-
-from dataclasses import replace
-from random import Random
+"""Weighted objectives: `--weight-by`."""
 
 import pytest
 from click.testing import CliRunner
-from support.assertions.plans import check_optimal
-from support.generators.devices import tiny_devices
-from support.generators.groups import tiny_groups
-from support.generators.packing import tiny_packing
-from support.generators.rounds import tiny
-from support.runners.search_params import search_with
-from support.sweeps import few_or_all
 
 import kubestow as ks
 from kubestow.cli import main
@@ -19,28 +9,6 @@ from kubestow.cli import main
 CLUSTER = ks.cluster(
     ks.node("a", cpu="4"), ks.pod("p").req(cpu="1").times(3), ks.pod("z").req(cpu="4").annotate("worth", "-1")
 )
-
-
-@pytest.mark.parametrize("seed", range(1, few_or_all(5, 60)))
-@pytest.mark.parametrize(
-    "make, by",
-    [
-        (tiny, "cpu"),
-        (tiny_groups, "gangs"),
-        *((f, "annotation:worth") for f in (tiny, tiny_groups, tiny_devices, tiny_packing)),
-    ],
-)
-def test_the_plan_equals_the_exhaustive_search(make, by, seed, monkeypatch):
-    def annotated(pod):
-        annotations = {**pod.metadata.annotations, "worth": random.choice("0127")}
-        return pod.model_copy(
-            update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})}
-        )
-
-    if seed % 2:
-        search_with(monkeypatch, small_model=0)
-    snapshot, random = make(seed), Random(seed)
-    check_optimal(replace(snapshot, weight_by=by, pods=tuple(map(annotated, snapshot.pods))))
 
 
 def test_a_large_pod_outweighs_small_ones():

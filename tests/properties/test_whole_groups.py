@@ -1,22 +1,17 @@
-"""The promises with groups that are evicted whole or not at all (KEP-5710, disruptionMode)."""
+"""Groups that are evicted whole or not at all (KEP-5710, disruptionMode)."""
 
 from dataclasses import dataclass, replace
 
 import pytest
-from hypothesis import given, settings
-from support.assertions.plans import HURRIED, OPTIONS, check_optimal, check_same, solve_and_replay, told
+from support.assertions.plans import OPTIONS, check_optimal, check_same, solve_and_replay
 from support.assertions.tampering import steps
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, composite, group, node, pod
-from support.generators.groups import small_groups, tiny_groups
 from support.generators.whole_groups import (
-    all_whole,
-    tiny_whole_rounds,
     tiny_whole_trees,
     tiny_wholes,
     tiny_wholes_in_trees,
 )
-from support.oracle.exhaustive import best_plan
 from support.runners.decomposition import APART, WHOLE, parts_of, solved
 from support.sweeps import few_or_all
 
@@ -30,14 +25,6 @@ from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import solve, solve_greedy
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
-SEEDS = range(few_or_all(100, 300))
-
-
-@pytest.mark.parametrize("seed", SEEDS)
-def test_the_plan_equals_the_exhaustive_search(seed):
-    """Equal in every tier, all proven; or greedy's inadmissible outcome is better, and is said to be so."""
-    check_optimal(tiny_wholes(seed))
-
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 60)))
 @pytest.mark.parametrize("made", [tiny_wholes, tiny_wholes_in_trees, tiny_whole_trees])
@@ -46,37 +33,6 @@ def test_greedy_of_1_37_evicts_no_part_of_a_group(made, seed):
     index = build_cluster(snapshot)
     gone = [index.pod_index[item.pod] for item in solve_greedy(snapshot).evictions]
     assert partly_evicted(index, gone) == []
-
-
-@pytest.mark.slow
-@settings(max_examples=few_or_all(15, 30))
-@given(snapshot=tiny_whole_rounds)
-def test_no_round_that_hypothesis_finds_is_solved_worse(snapshot):
-    check_optimal(snapshot)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
-def test_every_other_family_beside_groups_that_are_evicted_whole(seed):
-    check_optimal(all_whole(tiny_groups(seed)))
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(15, 40)))
-@pytest.mark.slow
-def test_the_plan_is_never_worse_than_greedys(seed):
-    """Lexicographically at least as good, and both plans pass their replay; at any time limit."""
-    snapshot = all_whole(small_groups(seed))
-    optimal, greedy = solve_and_replay(snapshot, HURRIED)
-    assert optimal.vector() <= greedy.vector(), told(snapshot, f"greedy has {greedy.vector()}", plan=optimal)
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(30, 80)))
-def test_groups_of_a_tree_are_evicted_whole(seed):
-    check_optimal(tiny_wholes_in_trees(seed))
-
-
-@pytest.mark.parametrize("seed", range(few_or_all(30, 80)))
-def test_groups_of_groups_are_evicted_whole(seed):
-    check_optimal(tiny_whole_trees(seed))
 
 
 @pytest.mark.slow
@@ -117,7 +73,7 @@ def test_the_mix_evicts_groups_of_trees_often_enough():
 def test_the_mix_evicts_groups_whole_often_enough():
     """In best plans groups leave, also from several nodes, for a pod on another node, against a budget."""
     seen = {"whole": 0, "of several nodes": 0, "for a pod elsewhere": 0, "against a budget": 0, "greedy": 0}
-    for seed in SEEDS[:60]:
+    for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_wholes(seed), OPTIONS)
         if not optimal.stats.admissible:
             continue
@@ -136,7 +92,6 @@ def test_the_mix_evicts_groups_whole_often_enough():
 def test_parts_add_up_to_the_whole(seed):
     snapshot = side_by_side(tiny_wholes(2 * seed), tiny_wholes(2 * seed + 1), name=f"wholes-{seed}")
     whole, apart = solved(snapshot, WHOLE), solved(snapshot, APART)
-    assert whole.status == apart.status == "OPTIMAL", told(snapshot, "not proven", plan=apart)
     check_same(snapshot, whole, apart)
 
 
@@ -144,20 +99,6 @@ def test_parts_add_up_to_the_whole(seed):
 def test_what_falls_apart_by_itself_adds_up(seed):
     snapshot = tiny_wholes(seed)
     check_same(snapshot, solved(snapshot, WHOLE), solved(snapshot, APART))
-
-
-@pytest.mark.parametrize("prefer", ["scores", "pack", "spread"])
-@pytest.mark.parametrize("seed", range(8))
-def test_preferences_count_those_who_leave_elsewhere(prefer, seed):
-    check_optimal(tiny_wholes(seed + 30), replace(OPTIONS, prefer=prefer))
-
-
-@pytest.mark.parametrize("seed", range(30, 45))
-def test_pods_of_one_class_are_alike(seed):
-    """The exhaustive search finds the same, whether it takes equal pods as equal or tries every one."""
-    snapshot = tiny_wholes(seed)
-    by_class, one_by_one = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
-    assert by_class.tiers == one_by_one.tiers, told(snapshot, "pods of one class differ")
 
 
 @dataclass(frozen=True)

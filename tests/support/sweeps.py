@@ -18,3 +18,13 @@ def few_or_all(few: int, every: int) -> int:
     """Return how many rounds to take: the first number as a rule, the second one in a sweep."""
     assert few < every, "a sample is smaller than the whole"
     return every if _ALL else few
+
+
+def seeds(few: int, every: int, *, first: int = 0) -> range:
+    """Return `few` consecutive seeds, or `every` in a full sweep."""
+    return range(first, first + few_or_all(few, every))
+
+
+def cases(sweeps):
+    """Expand rows of (generator, seeds) into (generator, seed) pairs."""
+    return [(generator, seed) for generator, row_seeds in sweeps for seed in row_seeds]

@@ -4,7 +4,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from support.assertions.plans import OPTIONS, check_same, told
+from support.assertions.plans import OPTIONS, check_bounds_agree, check_same, told
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.storage import claim, storage_class
@@ -27,7 +27,6 @@ from kubestow.solver.plans.replay import replay
 def test_two_rounds_side_by_side_have_the_sum_of_their_values(make, seed):
     snapshot = side_by_side(make(2 * seed), make(2 * seed + 1), name=f"two-{seed}")
     whole, apart = solved(snapshot, WHOLE), solved(snapshot, APART)
-    assert whole.status == apart.status == "OPTIMAL", told(snapshot, "not proven", plan=apart)
     check_same(snapshot, whole, apart)
 
 
@@ -48,8 +47,8 @@ def test_rounds_side_by_side_do_fall_apart():
 @pytest.mark.slow
 def test_what_falls_apart_by_itself_adds_up(seed):
     snapshot = small(1000 + seed)
-    options = replace(OPTIONS, time_limit=2)
-    check_same(snapshot, solved(snapshot, WHOLE, options), solved(snapshot, APART, options))
+    options = replace(OPTIONS, work_limit=2)
+    check_bounds_agree(snapshot, solved(snapshot, WHOLE, options), solved(snapshot, APART, options))
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(6, 15)))
@@ -57,8 +56,8 @@ def test_what_falls_apart_by_itself_adds_up(seed):
 def test_bounds_of_parts_that_ran_out_of_time_admit_the_best_plan(seed):
     """A bound of a tier holds for every plan that has the values of the tiers above."""
     snapshot = side_by_side(small(seed), small(seed + 300), name=f"hurried-{seed}")
-    best = solved(snapshot, WHOLE, replace(OPTIONS, time_limit=5))
-    hurried = solved(snapshot, APART, replace(OPTIONS, time_limit=0.001))
+    best = solved(snapshot, WHOLE, replace(OPTIONS, work_limit=5))
+    hurried = solved(snapshot, APART, replace(OPTIONS, work_limit=0.001))
     for tier, reached in zip(hurried.tiers, best.tiers, strict=True):
         admits = tier.bound >= reached.value if tier.sense == "max" else tier.bound <= reached.value
         assert admits, told(snapshot, f"{tier} excludes {reached}", plan=hurried)
@@ -71,7 +70,7 @@ def test_bounds_of_parts_that_ran_out_of_time_admit_the_best_plan(seed):
 def test_an_interruption_keeps_what_is_known_of_every_part(seed):
     """The part in work gives its best, those that were not begun give greedy's plan; bounds stay bounds."""
     snapshot = side_by_side(small(seed), small(seed + 40), tiny(seed), name=f"interrupted-{seed}")
-    best = solved(snapshot, WHOLE, replace(OPTIONS, time_limit=5))
+    best = solved(snapshot, WHOLE, replace(OPTIONS, work_limit=5))
     index = build_cluster(snapshot)
     greedy, value = greedy_outcome(index)
 

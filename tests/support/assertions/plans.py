@@ -1,6 +1,8 @@
-"""The promises as assertions; what fails is told with the instance that failed."""
+"""Assertions about plans. A failure's message includes the round as a manifest."""
 
 from dataclasses import replace
+
+import pytest
 
 from kubestow.framework.build import build_cluster
 from kubestow.solver.api import SolveOptions, solve, solve_both
@@ -68,27 +70,51 @@ def check_optimal(snapshot, options=OPTIONS):
 
 
 def check_same(snapshot, one, other):
-    """Hold two plans of one round to equal values, tier by tier, as far as both are proven."""
+    """Assert that two plans of one round are proven optimal, with equal values in every tier."""
+    for plan in (one, other):
+        assert all(tier.proven for tier in plan.tiers), told(snapshot, "not proven", plan=plan)
     for a, b in zip(one.tiers, other.tiers, strict=True):
-        if not (a.proven and b.proven):
-            return
         assert a.name == b.name
         assert a.value == b.value, told(snapshot, f"{a.name}: {a.value} became {b.value}", plan=other)
+
+
+def check_bounds_agree(snapshot, one, other, label="two runs"):
+    """Assert that neither of two plans of one round beats a bound of the other; they need not be proven.
+
+    A tier's bound holds for every plan that is no worse in the tiers above, so proven values must be equal.
+    """
+    names = [tier.name for tier in one.tiers]
+    assert names == [tier.name for tier in other.tiers], told(snapshot, f"{label}: other tiers", plan=other)
+    for bounded, rival in ((one, other), (other, one)):
+        for tier, rival_tier in zip(bounded.tiers, rival.tiers, strict=True):
+            sign = -1 if tier.sense == "max" else 1
+            assert sign * rival_tier.value >= sign * tier.bound, told(
+                snapshot, f"{label}: {tier} excludes {rival_tier}", plan=rival
+            )
+            if sign * rival_tier.value > sign * tier.value:
+                break
+
+
+def skip_unless_admissible(*plans):
+    """Skip a comparison if greedy's inadmissible outcome is an answer, since it depends on tie-breaks."""
+    if not all(plan.stats.admissible for plan in plans):
+        pytest.skip("greedy's inadmissible outcome is better than every plan")
 
 
 def most_are_proven(solved):
     """Whether 90 % of the (snapshot, plan) pairs have an admissible plan with a proven first tier.
 
-    Open rounds are retried with more time, so a busy machine delays the answer but does not change it.
+    Unproven rounds are retried with a higher work limit.
     """
 
     def proven(plan):
         return plan.stats.admissible and plan.tiers[0].proven
 
+    assert solved
     unproven = [snapshot for snapshot, plan in solved if not proven(plan)]
-    for seconds in (20, PLENTY):
+    for work_limit in (20, PLENTY):
         if len(unproven) > 0.1 * len(solved):
-            options = replace(OPTIONS, time_limit=seconds, tiers=1)
+            options = replace(OPTIONS, work_limit=work_limit, tiers=1)
             unproven = [snapshot for snapshot in unproven if not proven(solve(snapshot, options))]
     return len(unproven) <= 0.1 * len(solved)
 

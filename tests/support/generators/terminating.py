@@ -3,6 +3,11 @@
 from dataclasses import replace
 from datetime import timedelta
 
+from kubestow.models.kubernetes.meta import Condition
+from support.builders.core import NOW
+
+_PREEMPTED = Condition(type="DisruptionTarget", status="True", reason="PreemptionByScheduler")
+
 
 def with_terminating_pods(snapshot, rng):
     """Delete half of the running pods, a quarter of them long ago, and raise some above every pending pod."""
@@ -16,3 +21,19 @@ def with_terminating_pods(snapshot, rng):
                 changes["spec"] = item.spec.model_copy(update={"priority": 10_000})
         pods.append(item.model_copy(update=changes))
     return replace(snapshot, pods=tuple(pods))
+
+
+def during_preemption(snapshot, rng):
+    """Mark some running pods as preempted, and nominate most pending pods to a node."""
+    names = [item.name for item in snapshot.nodes]
+
+    def changed(item):
+        meta, status = item.metadata, item.status
+        if item.spec.node_name and rng.random() < 0.6:
+            meta = meta.model_copy(update={"deletion_timestamp": NOW})
+            status = status.model_copy(update={"conditions": (*status.conditions, _PREEMPTED)})
+        if not item.spec.node_name and rng.random() < 0.8:
+            status = status.model_copy(update={"nominated_node_name": rng.choice(names)})
+        return item.model_copy(update={"metadata": meta, "status": status})
+
+    return replace(snapshot, pods=tuple(map(changed, snapshot.pods)))

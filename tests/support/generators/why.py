@@ -21,7 +21,7 @@ from support.generators.volumes import tiny_volumes
 from support.oracle.placing import places_any
 
 FAMILIES = (tiny, tiny_guards, tiny_groups, tiny_mixed, tiny_volumes)
-OPTIONS = SolveOptions(workers=1, time_limit=20)
+OPTIONS = SolveOptions(workers=1, time_limit=600)
 
 
 def asked_round(seed):

@@ -20,13 +20,17 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import valuate
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
+from support.assertions.plans import told
 from support.builders.core import manifest
 from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.group_trees import tiny_trees
 from support.generators.groups import tiny_groups
 from support.generators.rounds import FAMILIES, small, tiny
+from support.generators.volumes import tiny_volumes
+from support.generators.whole_groups import tiny_wholes
 from support.oracle.exhaustive import best_plan, costs
 from support.oracle.valuation import tiers_of
-from support.sweeps import few_or_all
+from support.sweeps import cases, few_or_all, seeds
 
 HERE = Path(__file__).parent
 
@@ -214,3 +218,19 @@ def test_some_tiny_rounds_need_what_makes_them_hard():
 
 def test_families_are_shares():
     assert all(0 < share < 1 for share in FAMILIES.values())
+
+
+CLASS_SWEEPS = [
+    (tiny_devices, seeds(25, 60, first=1000)),
+    (tiny_groups, seeds(15, 40, first=1000)),
+    (tiny_trees, seeds(8, 15, first=1000)),
+    (tiny_volumes, seeds(30, 80, first=1000)),
+    (tiny_wholes, range(30, 45)),
+]
+
+
+@pytest.mark.parametrize("generator, seed", cases(CLASS_SWEEPS))
+def test_search_by_class_equals_search_by_pod(generator, seed):
+    snapshot = generator(seed)
+    by_class, by_pod = (best_plan(build_cluster(snapshot), by_class=choice) for choice in (True, False))
+    assert by_class.tiers == by_pod.tiers, told(snapshot, "pods of one class differ")

@@ -1,5 +1,8 @@
 """Rounds searched as a whole and by their parts."""
 
+from contextlib import nullcontext
+from dataclasses import replace
+
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Stats
@@ -9,6 +12,7 @@ from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.plans.document import build_plan
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.replay import replay
+from kubestow.solver.work import metering
 from support.assertions.plans import OPTIONS
 
 WHOLE = 10**9
@@ -22,8 +26,10 @@ def solved(snapshot, least, options=OPTIONS):
     """Search a round with parts of at least this weight, and replay the plan that was found."""
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster, options.prefer)
-    found = search_round(cluster, greedy, options, None, monotonic(), least=least)
-    plan = plan_of(cluster, found)
+    with metering() if options.work_limit else nullcontext():
+        options = replace(options, time_limit=options.work_limit or options.time_limit)
+        result = search_round(cluster, greedy, options, None, monotonic(), least=least)
+    plan = plan_of(cluster, result)
     replay(cluster, plan, options.prefer)
     return plan
 

@@ -1,25 +1,23 @@
-"""The promises with devices whose attributes have several values (KEP-5491)."""
+"""Tiny rounds with devices whose attributes have several values (KEP-5491)."""
 
 from dataclasses import replace
-
-import pytest
-from support.assertions.plans import check_optimal
-from support.generators.devices import tiny_devices
+from itertools import count, islice
 
 from kubestow.models.kubernetes.resource_api import DeviceAttribute
+from support.generators.devices import tiny_devices
 
 
-def widened(snapshot):
+def _with_second_links(snapshot):
     """Return the slices, every other device that has a link with a second one."""
-    count = 0
+    number = 0
     slices = []
     for item in snapshot.resource_slices:
         devices = []
         for device in item.spec.devices:
-            count += 1
+            number += 1
             attributes = dict(device.attributes)
-            if count % 2 and "link" in attributes:
-                links = [attributes["link"].int_value, 1 + count % 3]
+            if number % 2 and "link" in attributes:
+                links = [attributes["link"].int_value, 1 + number % 3]
                 attributes["link"] = DeviceAttribute.model_validate({"ints": links})
             devices.append(device.model_copy(update={"attributes": attributes}))
         spec = item.spec.model_copy(update={"devices": tuple(devices)})
@@ -27,10 +25,10 @@ def widened(snapshot):
     return tuple(slices)
 
 
-def constrained(seed):
-    """Return the tiny round of a seed with lists; None where no claim compares links."""
+def tiny_list_attributes(seed):
+    """Return the tiny round of a seed with lists; None if no claim compares links."""
     snapshot = tiny_devices(seed)
-    slices = widened(snapshot)
+    slices = _with_second_links(snapshot)
     compares = any(
         (item.match_attribute or item.distinct_attribute or "").endswith("/link")
         for claim in snapshot.resource_claims
@@ -44,13 +42,6 @@ def constrained(seed):
     return replace(snapshot, resource_slices=slices) if compares and several else None
 
 
-ROUNDS = [(seed, found) for seed in range(2000, 2250) if (found := constrained(seed)) is not None]
-
-
-@pytest.mark.parametrize("seed, snapshot", ROUNDS, ids=[str(seed) for seed, _ in ROUNDS])
-def test_the_plan_equals_the_exhaustive_search(seed, snapshot):
-    check_optimal(snapshot)
-
-
-def test_there_are_enough_rounds():
-    assert len(ROUNDS) > 20
+def list_attribute_seeds(number):
+    """Return the first seeds for which `tiny_list_attributes` has a round."""
+    return list(islice((seed for seed in count(2000) if tiny_list_attributes(seed) is not None), number))

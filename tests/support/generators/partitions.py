@@ -1,0 +1,39 @@
+"""Tiny rounds in which devices are partitions of a card and share its counters."""
+
+from random import Random
+
+from support.builders.core import cluster, node
+from support.builders.devices import claim, device_class, gpu, request, slice_, slice_on, user
+
+
+def _slices(rng, name):
+    """Partitions of one card, some tainted, on two boards, and their counters."""
+    devices = [
+        gpu(
+            f"g{k}",
+            takes={"card": {"memory": rng.choice("1122")}},
+            numa=rng.choice([0, 0, 1]),
+            taints=rng.choice([(), (), [("worn", "NoSchedule")]]),
+        )
+        for k in range(rng.choice([2, 3, 4]))
+    ]
+    counters = {"card": {"memory": rng.choice("344")}}
+    return slice_on(name, *devices, of=2), slice_(
+        f"{name}-n", pool=name, of=2, counters=counters, nodeName=name
+    )
+
+
+def partitioned_objects(seed):
+    """A few pods with a claim each, and one or two cards."""
+    rng = Random(seed)
+    names = rng.choice(["a", "ab"])
+    objects = [device_class(), *map(node, names), *(_slices(rng, name) for name in names)]
+    for k in range(rng.choice([1, 2, 3])):
+        devices = request("r", count=rng.choice([1, 2, 2]), tolerate=rng.choice([(), (), ("worn",)]))
+        objects.append(claim(f"c{k}", devices, match=rng.choice([None, "numa"])))
+        objects.append(user(f"p{k}", f"c{k}").priority(rng.choice([0, 1])))
+    return objects
+
+
+def tiny_partitions(seed):
+    return cluster(*partitioned_objects(seed), name=f"tiny-partitions-{seed}")

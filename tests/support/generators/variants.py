@@ -1,0 +1,58 @@
+"""Variants of a generator: each function takes a generator of rounds and returns another."""
+
+from dataclasses import replace
+from random import Random
+
+from kubestow.models.kubernetes.kube_version import KubeVersion
+from support.builders.core import cluster
+from support.generators.terminating import during_preemption, with_terminating_pods
+from support.generators.whole_groups import all_whole
+from support.runners.groups import CURRENT
+
+
+def _variant(generator, name, change):
+    def generate(seed):
+        return change(generator(seed), Random(seed))
+
+    generate.__name__ = f"{generator.__name__}+{name}"
+    return generate
+
+
+def on_1_34(generator):
+    return _variant(generator, "1.34", lambda snapshot, _: replace(snapshot, kube_version=KubeVersion.V1_34))
+
+
+def group_preemption(generator):
+    """Use the configuration in which greedy preempts for whole groups."""
+    configuration = cluster(configuration=CURRENT).configuration
+    return _variant(
+        generator, "group-preemption", lambda snapshot, _: replace(snapshot, configuration=configuration)
+    )
+
+
+def evicted_whole(generator):
+    return _variant(generator, "evicted-whole", lambda snapshot, _: all_whole(snapshot))
+
+
+def terminating(generator):
+    return _variant(generator, "terminating", with_terminating_pods)
+
+
+def preempting(generator):
+    return _variant(generator, "preempting", during_preemption)
+
+
+def weighted(generator, weight_by):
+    """Weight the objective, and give each pod a random annotation `worth`."""
+
+    def annotated(pod, rng):
+        annotations = {**pod.metadata.annotations, "worth": rng.choice("0127")}
+        metadata = pod.metadata.model_copy(update={"annotations": annotations})
+        return pod.model_copy(update={"metadata": metadata})
+
+    def change(snapshot, rng):
+        return replace(
+            snapshot, weight_by=weight_by, pods=tuple(annotated(pod, rng) for pod in snapshot.pods)
+        )
+
+    return _variant(generator, weight_by, change)
