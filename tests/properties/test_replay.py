@@ -159,6 +159,11 @@ TAMPERINGS = [
         ),
         "fallbacks do not match the steps",
     ),
+    Tampering(
+        "two actions in one step",
+        steps(MARK.model_copy(update={"leave": "default/v"}), *STEPS[1:]),
+        "step 0 must specify exactly one action",
+    ),
     Tampering("a proof denied", tier(0, proven=False), "proven flag contradicts"),
     Tampering(
         "a status that does not follow", lists(status=lambda _: "FEASIBLE"), "status FEASIBLE does not follow"
@@ -224,3 +229,10 @@ def test_no_step_can_be_left_out(seed):
     for number in range(len(whole.steps)):
         with pytest.raises(ReplayFailure):
             replay(build_cluster(snapshot), steps(*whole.steps[:number], *whole.steps[number + 1 :])(whole))
+
+
+def test_cost_below_its_lower_bound_is_refused(plan):
+    position = next(k for k, each in enumerate(plan.tiers) if each.sense == "min")
+    forged = tier(position, bound=plan.tiers[position].value + 1, proven=False)(plan)
+    with pytest.raises(ReplayFailure, match="beyond its bound"):
+        replay(build_cluster(ROUND), forged.model_copy(update={"status": "FEASIBLE"}))

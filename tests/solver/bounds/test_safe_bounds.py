@@ -4,12 +4,14 @@ import math
 from fractions import Fraction
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from kubestow.encoders.linear import HIGHEST, LOWEST
 from kubestow.solver.backends.sparse_rows import Rows, Sparse
 from kubestow.solver.bounds.lp_relaxation import linear, relaxed, safe_bound
+from kubestow.solver.bounds.safe_bounds import reduced_costs
 
 sizes = st.integers(1, 5)
 
@@ -105,3 +107,26 @@ def test_a_relaxation_is_no_more_than_the_best_solution(rows, data):
     bound = relaxed(rows, cost, 10.0)
     best = min((int(cost @ x) for x in solutions(rows)), default=None)
     assert best is None or bound is None or bound <= best
+
+
+def test_reduced_cost_interval_contains_the_exact_value():
+    """In floating point, 1 - 10 * 0.1 is zero; the exact value for this double is negative."""
+    column = Sparse(np.array([0, 1]), np.array([0]), np.array([10]))
+    [lower], [upper] = reduced_costs(column, np.array([1]), np.array([0.1]))
+    assert Fraction(lower) <= 1 - 10 * Fraction(0.1) <= Fraction(upper)
+
+
+@pytest.mark.parametrize("enforcing_value", [0, 1])
+@pytest.mark.parametrize("floor, ceiling", [(LOWEST, 1), (2, HIGHEST), (1, 2)])
+def test_linearised_row_has_exactly_the_same_integer_solutions(floor, ceiling, enforcing_value):
+    """Variable 1 enforces a range for variable 0."""
+    one_row = np.array([0, 1])
+    rows = Rows(
+        np.array([0, 0]),
+        np.array([3, 1]),
+        Sparse(one_row, np.array([0]), np.array([1])),
+        np.array([floor]),
+        np.array([ceiling]),
+        Sparse(one_row, np.array([1]), np.array([enforcing_value])),
+    )
+    assert [x.tolist() for x in solutions(linear(rows))] == [x.tolist() for x in solutions(rows)]

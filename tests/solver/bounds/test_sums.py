@@ -63,3 +63,18 @@ def test_of_values_that_nothing_attains_there_is_no_bound(sense):
     sums = Split(sense, 1)
     sums.model.add_bool_or([])
     assert sums.bound("worth", [], solver_for(0.5)) is None
+
+
+@pytest.mark.parametrize("sense, fixed_value, expected", [("max", 3, 3), ("min", 3, 7)])
+def test_fixed_tier_admits_its_own_value_and_nothing_worse(sense, fixed_value, expected):
+    """Both tiers are functions of one variable, and pull it in opposite directions."""
+    sums = Sums()
+    sums.model = cp_model.CpModel()
+    x = sums.model.new_int_var(0, 10, "x")
+    sums.goals = {
+        "first": SimpleNamespace(sense=sense, terms=SimpleNamespace(expression=lambda: x)),
+        "second": SimpleNamespace(
+            sense="min", terms=SimpleNamespace(expression=lambda: x if sense == "max" else 10 - x)
+        ),
+    }
+    assert sums.bound("second", [("first", fixed_value)], solver_for(0.5)) == expected
