@@ -16,18 +16,24 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --co
 PYTHONS ?= $(PYTHON)
 # Test processes, one per core by default: make test JOBS=4.
 JOBS   ?= auto
+# The part of the full sweeps that `make test-sweep` runs, by default chosen by the commit: make test-sweep SLICE=3/8.
+SLICES := 8
+SLICE  ?= $(shell echo $$((0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0) % $(SLICES) + 1)))/$(SLICES)
+# The tests of `make coverage`: make coverage TESTS=tests/solver.
+TESTS  ?= tests
 # The control plane of `make test-cluster`, from conda-forge: make test-cluster KUBE_VERSION=1.34.3 CONDA=mamba.
 KUBE_VERSION ?= 1.34.3
 CONDA  ?= micromamba
 PLANES := $(VENV)/control-plane
 
-# The package list of pyproject.toml, as mypy wants it. The root package is named module by module, since
-# `-p kubestow` would walk through everything in the checkout.
-TYPED := $(shell sed -n 's|^ *"\(kubestow\.[a-z_]*\)",$$|-p \1|p' pyproject.toml) \
+# The packages, as mypy wants them. The root package is named module by module, since `-p kubestow` would walk
+# through everything in the checkout.
+PACKAGES := $(filter-out benchmarks,$(patsubst %/__init__.py,%,$(wildcard */__init__.py)))
+TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test test-all lint types unit test-slow test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
+.PHONY: help install solve test test-all lint types unit test-slow test-sweep coverage hooks test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
@@ -71,6 +77,18 @@ unit: $(STAMP)
 test-slow: $(STAMP) ## only the tests that `make test` omits
 	@$(COMPILE)
 	$(BIN)/pytest -q -n $(JOBS) -m slow
+
+test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by the commit or by SLICE
+	@$(COMPILE)
+	@echo "To repeat this run: make test-sweep SLICE=$(SLICE)"
+	$(BIN)/pytest -q -n $(JOBS) --sweep-slice $(SLICE)
+
+coverage: $(STAMP) ## the quick tests with line and branch coverage, reported in build/coverage
+	@$(COMPILE)
+	$(BIN)/pytest -q -n $(JOBS) -m 'not slow' --cov --cov-report=term:skip-covered --cov-report=html $(TESTS)
+
+hooks: $(STAMP) ## install the Git hooks: ruff before a commit, mypy and the quick tests before a push
+	$(BIN)/pre-commit install
 
 $(PLANES)/%/.installed:
 	@command -v $(CONDA) >/dev/null || \

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from support.paths import ROOT
 from support.quick_sample import mark_later_seeds_slow
-from support.sweeps import sweep_all
+from support.sweeps import is_in_slice, parse_slice, sweep_all
 
 import kubestow
 
@@ -39,6 +39,9 @@ collect_ignore = ["cluster"]
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sweep", action="store_true", help="all rounds of the sweeps, not a sample of each")
+    parser.addoption(
+        "--sweep-slice", type=parse_slice, metavar="K/N", help="only this part of the full sweeps"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -47,7 +50,12 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(
             f"kubestow is imported from {installed}, not {ROOT}; run `make install` and use .venv"
         )
-    sweep_all(wanted=config.getoption("--sweep"))
+    sweep_all(wanted=config.getoption("--sweep") or bool(config.getoption("--sweep-slice")))
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if chosen := config.getoption("--sweep-slice"):
+        items[:] = [item for item in items if is_in_slice(item, *chosen)]
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,9 +1,12 @@
-"""How much of a sweep a run of the suite takes: a fixed sample as a rule, all of it with `pytest --sweep`.
+"""Sweeps: tests that run many seeded rounds of one kind, or many examples of hypothesis.
 
-A sweep solves many seeded rounds of one kind, or has hypothesis look for many. Its first rounds are enough to
-notice in a minute that something broke; the others are for changes to the search and for releases, and
-`python -m benchmarks sweeps` runs them.
+A normal run takes a fixed sample of each. `pytest --sweep` takes all rounds, and `pytest --sweep-slice K/N`
+takes one of N disjoint parts of the seeded ones.
 """
+
+import argparse
+import re
+import zlib
 
 _ALL = False
 
@@ -28,3 +31,18 @@ def seeds(few: int, every: int, *, first: int = 0) -> range:
 def cases(sweeps):
     """Expand rows of (generator, seeds) into (generator, seed) pairs."""
     return [(generator, seed) for generator, row_seeds in sweeps for seed in row_seeds]
+
+
+def parse_slice(text: str) -> tuple[int, int]:
+    """Read `K/N`, the K-th of N slices."""
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"{text} is not K/N with 1 <= K <= N")
+    return int(match[1]), int(match[2])
+
+
+def is_in_slice(item, number: int, slices: int) -> bool:
+    """Whether a test is a seeded case in a module with sweeps, and its name hashes to this slice."""
+    has_seed = hasattr(item, "callspec") and "seed" in item.callspec.params
+    has_sweeps = not vars(item.module).keys().isdisjoint({"few_or_all", "seeds"})
+    return has_seed and has_sweeps and zlib.crc32(item.nodeid.encode()) % slices == number - 1
