@@ -32,8 +32,8 @@ def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
     ValueError
         If the names differ or are already registered.
     """
-    from ..framework.vocabulary.default_plugins import FILTER, PRE_FILTER
-    from ..framework.vocabulary.registry import PluginEntry
+    from ..framework.definitions.default_plugins import FILTER, PRE_FILTER
+    from ..framework.definitions.registry import PluginEntry
     from ..solver.extensions import Extension, registered
 
     name = plugin.name
@@ -55,8 +55,8 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
     ValueError
         If the plugin's name is taken.
     """
-    from ..framework.vocabulary.default_plugins import PRE_SCORE, SCORE
-    from ..framework.vocabulary.registry import PluginEntry
+    from ..framework.definitions.default_plugins import PRE_SCORE, SCORE
+    from ..framework.definitions.registry import PluginEntry
     from ..solver.extensions import Extension, registered
     from .arguments import integer
 

@@ -11,9 +11,9 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.definitions.status import Status
 from kubestow.framework.index.cluster import Cluster
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.status import Status
 from kubestow.instances.generators import generated
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.output_file import write_file

@@ -11,8 +11,8 @@ from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.preemption import dry_run
 from kubestow.framework.cycle.runtime import Framework, framework_for
+from kubestow.framework.definitions.status import Code
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.status import Code
 from kubestow.instances.generators import generated
 
 from .baseline import load

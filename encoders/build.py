@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..framework.cycle.runtime import framework_for
+from ..framework.definitions.arrays import ArrayPool
 from ..framework.dra.extended import offered, requested
 from ..framework.index.signature import signature
-from ..framework.measures.weights import weights_of
+from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import wanted_room
 from ..framework.rules.budgets import budgets, charged_budgets
 from ..framework.rules.eviction_limits import spared
@@ -18,22 +19,21 @@ from ..framework.rules.eviction_units import preemptor_nodes, unit_group, units
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import victim_class
 from ..framework.state.state import State
-from ..framework.vocabulary.arrays import ArrayPool
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import checked
 from ..models.kubernetes.queueing import UNQUEUED
 from ..models.progress import ProgressListener, unwatched
 from . import ENCODERS
-from .dra.build import device_problem
-from .dra.problem import may_merge
+from .device_problem import may_merge
+from .devices.build import device_problem
 from .problem import PodClass, Problem, VictimClass, by_node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
 
+    from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
-    from ..framework.vocabulary.arrays import Bools, Ints
-    from .dra.problem import DeviceProblem
+    from .device_problem import DeviceProblem
     from .mobility import Mobility
 
 

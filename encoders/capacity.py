@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.vocabulary import names
+from ..framework.definitions import names
 from .family import Family
 from .linear import add_at_most
 from .terms import Terms
@@ -23,7 +23,7 @@ from .terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..framework.vocabulary.arrays import Ints
+    from ..framework.definitions.arrays import Ints
     from .context import Context
     from .problem import PodClass, Problem
 

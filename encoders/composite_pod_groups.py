@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.rules.composites import Composite, composites
-from ..framework.vocabulary import names
 from .family import Family, Tie
 from .pod_groups import chosen_domain, classes_of, follow, starts, stay_inside, staying
 from .terms import Terms

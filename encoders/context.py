@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ..framework.vocabulary.arrays import Bools
+    from ..framework.definitions.arrays import Bools
     from .problem import PodClass, Problem, VictimClass
 
 

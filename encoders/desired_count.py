@@ -7,7 +7,8 @@
 
 room[g,n] counts the spare places for further members of g on node n.
 
-The same measure of a finished plan is `framework.measures.group_preferences.desired_count_shortfall`.
+The same measure of a finished plan is
+`framework.planning.measures.group_preferences.desired_count_shortfall`.
 """
 
 from __future__ import annotations
@@ -17,10 +18,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..framework.cycle.runtime import framework_for
-from ..framework.measures.group_preferences import NO_END
+from ..framework.definitions import names
+from ..framework.planning.measures.group_preferences import NO_END
 from ..framework.plugins.node_resources_fit import wanted_room
 from ..framework.rules.groups import Group, groups
-from ..framework.vocabulary import names
 from ..models import tiers
 from .family import Family
 from .linear import add_at_most

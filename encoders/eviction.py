@@ -7,7 +7,7 @@
     violating[v] > 0 and v guarded with A  ->  Σ y[c,n] >= 1 over preempting classes c of priority >= A
 
 A victim is charged to the lowest pending priority above its own; a guarded, violating victim to the lowest
-that is also >= A (`framework.rules.belonging`). Each priority has a tier for violations and one for each
+that is also >= A (`framework.rules.victim_levels`). Each priority has a tier for violations and one for each
 victim priority. If a guarded victim's two levels differ, the first counts only evicted[v] − violating[v].
 Terminating pods cost nothing, and need a preemptor of higher priority only if they are stuck. Eviction limits
 (`models.eviction_limits`) exclude protected pods from the victims, and add global rows:
@@ -22,9 +22,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..framework.definitions import names
 from ..framework.rules.eviction_units import preemptor_nodes
 from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, victim_class
-from ..framework.vocabulary import names
 from ..models import tiers
 from .family import Family, Tie
 from .terms import Terms

@@ -1,4 +1,4 @@
-"""Excess of domains over the maxSkew of soft constraints, as `framework.measures.skew` measures it.
+"""Excess of domains over the maxSkew of soft constraints, as `framework.planning.measures.skew` measures it.
 
     Σ over groups of carriers of
         Σ over domains d that receive one of
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.measures.skew import price_without_key
+from ..framework.planning.measures.skew import price_without_key
 from .terms import Terms
 from .topology_spread import SpreadGroup, spread_groups
 

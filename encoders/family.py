@@ -10,12 +10,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..framework.vocabulary import names
+from ..framework.definitions import names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..framework.vocabulary.arrays import Ints
+    from ..framework.definitions.arrays import Ints
     from .context import Context
     from .problem import PodClass, Problem, VictimClass
 

@@ -14,15 +14,15 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.index.ports import conflict
-from ..framework.vocabulary import names
 from .cliques import cliques
 from .family import Family, unfiltered
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..framework.vocabulary.arrays import Ints
+    from ..framework.definitions.arrays import Ints
     from .context import Context
     from .problem import PodClass, Problem
 

@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.rules.affinity import (
     matches_all,
     matches_existing,
@@ -33,7 +34,6 @@ from ..framework.rules.affinity import (
     required_anti_affinity,
 )
 from ..framework.rules.affinity_groups import term_groups
-from ..framework.vocabulary import names
 from .cliques import cliques
 from .family import Family, Relation, Tie
 from .terms import Terms
@@ -41,9 +41,9 @@ from .terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
+    from ..framework.definitions.arrays import Bools
     from ..framework.index.affinity import AffinityTerm
     from ..framework.index.cluster import Cluster
-    from ..framework.vocabulary.arrays import Bools
     from .context import Context
     from .problem import Matching, PodClass, Problem, VictimClass
 

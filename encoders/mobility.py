@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
 
-    from ..framework.moves.allowances import RetryLimit
-    from ..framework.moves.rules import MoveRules
-    from ..framework.vocabulary.arrays import Bools, Ints
+    from ..framework.definitions.arrays import Bools, Ints
+    from ..framework.planning.moves.allowances import RetryLimit
+    from ..framework.planning.moves.rules import MoveRules
     from ..models.results.rebalance import MoveGoal
 
 

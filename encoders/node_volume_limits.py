@@ -22,9 +22,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ..framework.vocabulary import names
+from ..framework.definitions import names
 from ..framework.volumes.attachments import UNLIMITED, Attached, attachments_of
-from ..framework.volumes.uses import uses_of
+from ..framework.volumes.pod_volumes import uses_of
 from .family import Family, Relation, unfiltered
 from .linear import add_at_most
 from .terms import Terms

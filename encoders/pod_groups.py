@@ -42,10 +42,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.rules.composites import leaves_of
 from ..framework.rules.eviction_units import units
 from ..framework.rules.groups import Group, groups
-from ..framework.vocabulary import names
 from .family import Family, Tie
 from .terms import Terms
 

@@ -6,7 +6,7 @@
     g gains a member, and a running one in d stays  ->  taken[g,k,d]
 
 All nodes without the label are one domain. The same measure of a finished plan is
-`framework.measures.group_preferences.preferred_topology_excess`.
+`framework.planning.measures.group_preferences.preferred_topology_excess`.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.rules.groups import Group, groups
-from ..framework.vocabulary import names
 from ..models import tiers
 from .family import Family
 from .pod_groups import classes_of, starts

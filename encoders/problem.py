@@ -13,18 +13,18 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import numpy as np
 
-from ..framework.rules.belonging import belonging_level
+from ..framework.rules.victim_levels import belonging_level
 from ..models.checkpoints import checkpoint
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
 
+    from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
     from ..framework.rules.budgets import Budget
     from ..framework.state.state import State
-    from ..framework.vocabulary.arrays import Bools, Ints
     from ..models.kubernetes.label_selectors import CompiledSelector
-    from .dra.problem import DeviceProblem
+    from .device_problem import DeviceProblem
     from .mobility import Mobility
 
 T = TypeVar("T")

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ..framework.index.charges import charges_by_nodes, charges_on, is_charged
-from ..framework.vocabulary import names
+from ..framework.definitions import names
+from ..framework.index.quota_charges import charges_by_nodes, charges_on, is_charged
 from .family import Family, Tie
 from .linear import add_at_most
 from .quota_rows import binding_quotas
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ..framework.vocabulary.arrays import Ints
+    from ..framework.definitions.arrays import Ints
     from ..models.quota_tree import QuotaUsage
     from .context import Context
     from .problem import PodClass, Problem

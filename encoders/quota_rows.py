@@ -7,12 +7,12 @@ from functools import partial
 from itertools import islice, product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..framework.index.charges import charges_by_nodes, charges_on, is_charged
+from ..framework.index.quota_charges import charges_by_nodes, charges_on, is_charged
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..framework.vocabulary.arrays import Bools
+    from ..framework.definitions.arrays import Bools
     from ..models.quota_tree import Quota
     from .problem import PodClass, Problem, VictimClass
 

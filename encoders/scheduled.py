@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..framework.measures.weights import placed_weight, weights_of
-from ..framework.vocabulary import names
+from ..framework.definitions import names
+from ..framework.planning.measures.weights import placed_weight, weights_of
 from ..models import tiers
 from .family import Family
 from .terms import Terms

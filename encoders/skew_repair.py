@@ -3,7 +3,7 @@
     skew = Σ over constraints and their domains d of max(0, count(d) − lowest − maxSkew)
     lowest <= count(d')        for every domain d'   (0 below minDomains)
 
-Counts are those of the final state. `framework.measures.skew.total_excess` measures a finished plan.
+Counts are those of the final state. `framework.planning.measures.skew.total_excess` measures a finished plan.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.measures.skew import running_constraints
+from ..framework.planning.measures.skew import running_constraints
 from ..framework.rules.spread import eligible_nodes, spread_matches
 from ..models import tiers
 from ..models.checkpoints import checked
 from .terms import Terms
 
 if TYPE_CHECKING:
+    from ..framework.definitions.arrays import Ints
     from ..framework.rules.spread import SpreadConstraint
-    from ..framework.vocabulary.arrays import Ints
     from .context import Context
     from .problem import Matching, Problem
 

@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..framework.definitions import names
 from ..framework.rules.spread import (
     SpreadConstraint,
     eligible_nodes,
@@ -37,7 +38,6 @@ from ..framework.rules.spread import (
     hard_constraints,
     spread_matches,
 )
-from ..framework.vocabulary import names
 from .family import Family, Relation, Tie
 from .terms import Terms
 
@@ -46,8 +46,8 @@ if TYPE_CHECKING:
 
     import numpy.typing as npt
 
+    from ..framework.definitions.arrays import Bools
     from ..framework.index.cluster import Cluster
-    from ..framework.vocabulary.arrays import Bools
     from .context import Context
     from .problem import Matching, PodClass, Problem, VictimClass
 

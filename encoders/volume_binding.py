@@ -25,11 +25,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.vocabulary import names
+from ..framework.definitions import names
 from ..framework.volumes.claims import ANY_NODE, Unbound, claims_of
-from ..framework.volumes.offers import Wish, offers_of
+from ..framework.volumes.pod_volumes import uses_of
 from ..framework.volumes.provisioning import provisioning
-from ..framework.volumes.uses import uses_of
+from ..framework.volumes.unbound_volumes import Wish, offers_of
 from ..models.disjoint_sets import DisjointSets
 from .family import Family, Relation, Tie
 from .terms import Terms

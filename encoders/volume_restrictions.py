@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..framework.vocabulary import names
+from ..framework.definitions import names
 from ..framework.volumes.disks import conflict
+from ..framework.volumes.pod_volumes import Uses, uses_of
 from ..framework.volumes.storage import storage_of
-from ..framework.volumes.uses import Uses, uses_of
 from .family import Family, unfiltered
 
 if TYPE_CHECKING:

@@ -2,8 +2,8 @@
 
 from typing import Final, NamedTuple
 
+from .definitions.default_plugins import PLUGINS
 from .plugins import FACTORIES, Plugin
-from .vocabulary.default_plugins import PLUGINS
 
 
 class DefaultPlugin(NamedTuple):

@@ -6,7 +6,7 @@ from typing import Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..framework.index.missing import readable
+from ..framework.index.shortfalls import readable
 from ..models.results.drain import Drain, InNameOrder, Obstacle
 from .assumptions import assumptions_section
 from .execution import execution_lines

@@ -10,7 +10,7 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
-from ..framework.index.missing import condition, readable
+from ..framework.index.shortfalls import condition, readable
 from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.label_selectors import CompiledSelector
 from ..models.kubernetes.node import ZONE, Node

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ..framework.index.missing import readable
+from ..framework.index.shortfalls import readable
 from ..models.kubernetes.quantity import parse_quantity
 from .layout import section
 from .words import count, listed

@@ -10,11 +10,11 @@ from typing import Final
 
 from ..framework.cycle.preemption import NOT_HELPFUL, preempt
 from ..framework.cycle.runtime import framework_for
+from ..framework.definitions import names
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.state.state import NO_ALLOCATIONS
-from ..framework.vocabulary import names
 from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.pod import Pod
 from .claims import ClaimController

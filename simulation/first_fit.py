@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from ..framework.index.cluster import Cluster
-from ..framework.runs.packing import first_by_name, pack
+from ..framework.planning.packing import first_by_name, pack
 from ..framework.state.state import State
 
 

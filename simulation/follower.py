@@ -15,13 +15,13 @@ from typing import Final, TypeGuard
 import numpy as np
 
 from ..framework.build import classify
+from ..framework.definitions.profile import Profile, profiles_of
+from ..framework.definitions.releases import RELEASES
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
 from ..framework.index.podinfo import EARLIEST, PodInfo, terminates_by_preemption
 from ..framework.state.state import NO_ALLOCATIONS
-from ..framework.vocabulary.profile import Profile, profiles_of
-from ..framework.vocabulary.releases import RELEASES
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod

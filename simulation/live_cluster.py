@@ -14,14 +14,14 @@ import numpy as np
 
 from ..framework.cycle.budget_ledger import Ledger
 from ..framework.cycle.runtime import Framework
+from ..framework.definitions import names
+from ..framework.definitions.arrays import Ints
 from ..framework.index.cluster import Cluster
 from ..framework.index.taints import HARD_EFFECTS
 from ..framework.state.counters import Counters
 from ..framework.state.dirty_nodes import DirtyNodes
 from ..framework.state.nominations import Nominations
 from ..framework.state.state import State
-from ..framework.vocabulary import names
-from ..framework.vocabulary.arrays import Ints
 from ..models.kubernetes.base import KubeModel
 from ..models.kubernetes.config import PodTopologySpreadArgs
 from ..models.kubernetes.node import Node, Taint

@@ -9,7 +9,7 @@ WorkloadWithJob. A group is deleted with the object it was created for.
 Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """
 
-from ..framework.vocabulary.releases import RELEASES
+from ..framework.definitions.releases import RELEASES
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.scheduling import (

@@ -9,14 +9,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, cast
 
+from ..framework.definitions import names
 from ..framework.index.fallback import criteria_held, falls_back, may_fall_back
-from ..framework.vocabulary import names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Mapping
     from datetime import datetime
 
-    from ..framework.vocabulary.profile import Profile
+    from ..framework.definitions.profile import Profile
     from ..models.kubernetes.config import PodTopologySpreadArgs
     from ..models.kubernetes.features import FeatureGates
     from ..models.kubernetes.pod import Pod, PodSpec

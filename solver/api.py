@@ -15,7 +15,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
 from ..framework.build import build_cluster
-from ..framework.measures.soft_constraints import unmet_soft_constraints
+from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ..framework.rules.supported import require_supported
 from ..models.errors import Unreplayed, is_interrupt
 from ..models.memory import collection_paused

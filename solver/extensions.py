@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 from uuid import UUID, uuid4
 
 from ..encoders import ENCODERS
+from ..framework.definitions.default_plugins import PLUGINS
 from ..framework.plugins import FACTORIES, Plugin, check_factories
-from ..framework.vocabulary.default_plugins import PLUGINS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ..encoders.family import Family
-    from ..framework.vocabulary.registry import PluginEntry
+    from ..framework.definitions.registry import PluginEntry
 
 
 @dataclass(frozen=True)

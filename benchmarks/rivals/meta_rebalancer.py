@@ -16,8 +16,8 @@ import numpy as np
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.mobility import Mobility
+from kubestow.framework.planning.packing import first
 from kubestow.framework.rules.spread import hard_constraints
-from kubestow.framework.runs.packing import first
 from kubestow.framework.state.moves import Move
 from kubestow.models.kubernetes.node import HOSTNAME
 from kubestow.models.snapshot import Snapshot

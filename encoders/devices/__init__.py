@@ -1,1 +1,1 @@
-"""The DRA constraint family: variables and constraints that assign devices to claims."""
+"""The DRA constraint family: preprocessing of devices and claims, and their variables and constraints."""

@@ -1,11 +1,11 @@
 """Dynamic resource allocation: which device serves which request, each device once unless it may be shared.
 
-    private claims of a class on a node        `encoders.devices.choice` with y[c,n] pods
+    private claims of a class on a node        `encoders.devices.assignment` with y[c,n] pods
     common claims                              allocated for at most one node n: allocated[C,n]
         a user lands on m  ->  C is allocated and its devices are reached from m, or it keeps its old devices
     released[C]  ->  every running pod that has C leaves, and of waiting ones it is one at most (then it may
                      be deallocated, a free step)
-    total consumption of devices, capacities and counters: `encoders.devices.sums`
+    total consumption of devices, capacities and counters: `encoders.devices.capacity`
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -16,22 +16,22 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.vocabulary import names
+from ...framework.definitions import names
 from ...models import tiers
 from ...models.checkpoints import checked
 from ..family import Family
 from ..terms import Terms
-from .choice import choose, keep_apart
+from .assignment import choose, keep_apart
+from .capacity import add_sums
 from .order import order_sensitive, own_moves, ties
-from .sums import add_sums
 from .variables import DeviceVariables
 
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..context import Context
-    from ..dra.problem import DeviceProblem
+    from ..device_problem import DeviceProblem
     from ..problem import PodClass, Problem
 
 name = names.DYNAMIC_RESOURCES

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ...framework.vocabulary import names
+from ...framework.definitions import names
 
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ..context import Context
-    from .choice import Choice
+    from .assignment import Choice
 
 
 @dataclass(eq=False)

@@ -14,16 +14,16 @@ import numpy as np
 
 from ...framework.rules.composites import above
 from ...framework.rules.groups import groups
-from ...framework.volumes.uses import uses_of
+from ...framework.volumes.pod_volumes import uses_of
 from ...models.kubernetes.queueing import UNQUEUED
 from ..pod_groups import classes_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable
 
+    from ...framework.definitions.arrays import Bools
     from ...framework.rules.composites import Composite
     from ...framework.rules.groups import Group
-    from ...framework.vocabulary.arrays import Bools
     from ..problem import PodClass, Problem
 
 

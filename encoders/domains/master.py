@@ -35,13 +35,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.measures.composite_rules import joint_domains
+from ...framework.definitions.resources import CPU
 from ...framework.rules.composites import above
 from ...framework.rules.groups import groups
-from ...framework.vocabulary.resources import CPU
+from ...framework.workload.composite_rules import joint_domains
 from ..terms import Terms
+from .capacity import Newcomers, Room
 from .group_types import asking, group_types
-from .room import Newcomers, Room
 from .tree import Claim, Count, Standing, TreeRows, domains_to_choose, may_take, roots_of
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ...framework.vocabulary.arrays import Bools
+    from ...framework.definitions.arrays import Bools
     from ..problem import Problem
     from .group_types import GroupType
 

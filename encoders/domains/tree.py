@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...framework.measures.composite_rules import joint_domains
 from ...framework.rules.composites import Composite, composites
+from ...framework.workload.composite_rules import joint_domains
 from ..pod_groups import classes_of
 from ..terms import Terms
 
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ...framework.definitions.arrays import Bools
     from ...framework.rules.groups import Group
-    from ...framework.vocabulary.arrays import Bools
     from ..problem import Problem
 
 

@@ -2,7 +2,7 @@
 
     pack = number of nodes with a pod that stays or comes
 
-Sense: min. The same measure of a finished plan is `framework.measures.preferences.nodes_in_use`.
+Sense: min. The same measure of a finished plan is `framework.planning.measures.preferences.nodes_in_use`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`--prefer scores`: the most points of soft criteria (`framework.measures.preferences.soft_points`).
+"""`--prefer scores`: maximise the points of soft criteria (`framework.planning.measures.preferences`).
 
     scores = Σ static points(c, n)·y[c,n]
              + Σ weight·(pods of c in domains with another match of a preferred term)
@@ -15,9 +15,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.measures.preferences import plugin_weight, preferred_terms, schedule_anyway, static_points
+from ...framework.definitions import names
+from ...framework.planning.measures.preferences import (
+    plugin_weight,
+    preferred_terms,
+    schedule_anyway,
+    static_points,
+)
 from ...framework.rules.affinity import matches_incoming, preferred_affinity, preferred_anti_affinity
-from ...framework.vocabulary import names
 from ...models.checkpoints import checked
 from ..excess import excess
 from ..inter_pod_affinity import ties_of as affinity_ties
@@ -27,10 +32,10 @@ from ..topology_spread import ties_of as spread_ties
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ...framework.definitions.arrays import Bools
     from ...framework.index.affinity import AffinityTerm
     from ...framework.index.cluster import Cluster
     from ...framework.rules.spread import SpreadConstraint
-    from ...framework.vocabulary.arrays import Bools
     from ..context import Context
     from ..family import Tie
     from ..problem import Matching, PodClass, Problem

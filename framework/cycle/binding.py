@@ -15,13 +15,13 @@ PreBind; the API server refuses a reservation of a claim that is not allocated).
 
 from typing import TYPE_CHECKING, Final
 
+from ..definitions import names
+from ..definitions.default_plugins import FILTER, PRE_BIND, PRE_FILTER, RESERVE
+from ..definitions.profile import Profile
+from ..definitions.status import Code, Status
 from ..dra.index import device_index
 from ..dra.pod_claims import ClaimProblem
 from ..plugins.lost_state import NOT_FOUND
-from ..vocabulary import names
-from ..vocabulary.default_plugins import FILTER, PRE_BIND, PRE_FILTER, RESERVE
-from ..vocabulary.profile import Profile
-from ..vocabulary.status import Code, Status
 from ..volumes.claims import claims_of
 
 if TYPE_CHECKING:

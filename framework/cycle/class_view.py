@@ -4,22 +4,21 @@ Identical pods are scheduled consecutively, and a cycle changes one node. Node-l
 rerun only on changed nodes. Cluster-wide plugins run in every cycle, at the cost of a few array operations.
 """
 
-from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, Any, Final, cast
+from collections.abc import Hashable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
 
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.status import Status
 from ..plugins import LocalFilter, Plugin, Scope, ScorePlugin
 from ..state.dirty_nodes import NEVER, DirtyNodes
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.status import Status
-from .loads import Answers, Loads, Points
-from .static_scores import StaticScores
+from .load_cache import Answers, Loads, Points
 
 if TYPE_CHECKING:
+    from ..definitions.profile import Profile
     from ..state.state import State
-    from ..vocabulary.profile import Profile
     from .cycle_state import CycleState
 
 _MOST_BYTES: Final = 2**26
@@ -32,6 +31,69 @@ _LAST: Final = np.iinfo(np.int64).min
 
 _FEW: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
+
+
+_MAX_RANKINGS: Final = 256
+"""So many rankings are cached; then all are dropped."""
+
+
+class StaticRanking(NamedTuple):
+    """The results of the scorers in `Scope.NODE` for one pod.
+
+    Attributes
+    ----------
+    key : hashable
+        Equal for pods with equal results.
+    ranking : int64[N]
+        The weighted sum of their scores, times N, plus a term that grows towards the smallest name.
+    relative : list of ScorePlugin
+        The scorers that are left out, because their normalised scores depend on the feasible nodes.
+    errors : dict
+        The scorers whose PreScore fails, with its status.
+    """
+
+    key: Hashable
+    ranking: Ints
+    relative: list[ScorePlugin]
+    errors: dict[ScorePlugin, Status]
+
+
+class StaticScores:
+    """The static rankings of one framework; `nodes` are all nodes' numbers."""
+
+    def __init__(self, scorers: Sequence[ScorePlugin], profile: "Profile", name_ranks: Ints) -> None:
+        self.nodes: Ints = np.arange(len(name_ranks), dtype=np.int64)
+        self._scorers = [plugin for plugin in scorers if plugin.scope is Scope.NODE]
+        self._weights = profile.weights
+        self._by_name: Ints = len(name_ranks) - 1 - name_ranks
+        self._rankings: dict[Hashable, StaticRanking] = {}
+
+    def of(self, i: int) -> StaticRanking:
+        """Return the ranking for pod i; shared."""
+        key = tuple([plugin.score_key(i) for plugin in self._scorers])
+        ranking = self._rankings.get(key)
+        if ranking is None:
+            if len(self._rankings) >= _MAX_RANKINGS:
+                self._rankings.clear()
+            ranking = self._rankings[key] = self._rank(key, i)
+        return ranking
+
+    def _rank(self, key: Hashable, i: int) -> StaticRanking:
+        unused = cast("State", None)
+        total: Ints = np.zeros(len(self.nodes), dtype=np.int64)
+        relative: list[ScorePlugin] = []
+        errors: dict[ScorePlugin, Status] = {}
+        for plugin in self._scorers:
+            data = plugin.pre_score(unused, i, self.nodes)
+            if isinstance(data, Status):
+                errors[plugin] = data
+            elif data is not None:
+                raw = plugin.score(data, unused, i, self.nodes)
+                if plugin.is_relative and (raw != raw[0]).any():
+                    relative.append(plugin)
+                else:  # scores that are equal everywhere are so among any nodes
+                    total += plugin.normalize(data, raw) * self._weights[plugin.name]
+        return StaticRanking(key, total * len(self.nodes) + self._by_name, relative, errors)
 
 
 class ClassView:

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.default_plugins import POST_FILTER, PRE_FILTER
+from ..definitions.message import NO_NODES, fit_error
+from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation
 from ..plugins.dynamic_resources import NO_STATE
 from ..state.state import NO_ALLOCATIONS
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.default_plugins import POST_FILTER, PRE_FILTER
-from ..vocabulary.message import NO_NODES, fit_error
-from ..vocabulary.status import Code, Status
 from .budget_ledger import Ledger
 from .filter_result import FilterResult
 from .preemption import Preemption, preempt

@@ -6,8 +6,8 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from ..definitions.status import Status
     from ..plugins.base import FilterPlugin
-    from ..vocabulary.status import Status
 
 
 class CycleState:

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
-from ..vocabulary.arrays import Bools, Ints
 from .candidate_cost import CandidateCost
+from .capacity_dry_runs import Attempt, spare_capacity
+from .group_victims import nodes_with_whole_groups
 from .importance import importance_of
 from .quick_rejection import hopeless, located
-from .room_runs import Attempt, spare_capacity
-from .whole_groups import nodes_with_whole_groups
 
 if TYPE_CHECKING:
     from ..state.state import State

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
-from ..vocabulary.arrays import Bools, Ints
+from .capacity_dry_runs import Attempt, spare_capacity
 from .dry_runs import lower_mattering, wanted_of
+from .group_victims import nodes_with_whole_groups
 from .quick_rejection import nominated_mattering
-from .room_runs import Attempt, spare_capacity
-from .whole_groups import nodes_with_whole_groups
 
 if TYPE_CHECKING:
     from ..plugins.base import FilterPlugin

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.status import SUCCESS, Code, Status
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.status import SUCCESS, Code, Status
 from .cycle_state import CycleState
 from .verdicts import OUTSIDE, PASSED
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 if TYPE_CHECKING:
+    from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
-    from ..vocabulary.arrays import Ints
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 

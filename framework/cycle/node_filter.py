@@ -7,10 +7,10 @@ neither for terminating pods nor for empty spread selectors.
 
 from typing import TYPE_CHECKING, Any
 
+from ..definitions.status import SUCCESS, Status
 from ..plugins.base import FilterPlugin, StaticFilter
 from ..plugins.node_resources_fit import NodeResourcesFit
 from ..state.nominations import Beside
-from ..vocabulary.status import SUCCESS, Status
 from .cycle_state import CycleState
 
 if TYPE_CHECKING:

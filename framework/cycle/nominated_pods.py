@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ..definitions.arrays import Bools, Ints
 from ..plugins.base import LocalFilter
 from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
 from ..state.nominations import Expected
-from ..vocabulary.arrays import Bools, Ints
 from .verdicts import OUTSIDE, PASSED
 
 if TYPE_CHECKING:

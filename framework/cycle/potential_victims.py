@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
 from ..state.dirty_nodes import NEVER
-from ..vocabulary.arrays import Bools, Ints
 from .importance import importance_of
 from .reprieve_order import protected, violating
 

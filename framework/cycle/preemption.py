@@ -17,19 +17,19 @@ from typing import TYPE_CHECKING, Final, cast
 import numpy as np
 
 from ...models.errors import InternalError
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.message import fit_error
+from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.message import fit_error
-from ..vocabulary.status import Code, Status
 from .budget_ledger import Ledger
 from .candidate_cost import Candidate, CandidateCost, cost_of
 from .dry_runs import DryRuns, screen
 from .failure_groups import failure_keys
 from .filter_result import FilterResult
+from .group_victims import nodes_with_whole_groups, units_of
 from .node_filter import NodeFilter
 from .reprieve_order import protected, violating
-from .whole_groups import nodes_with_whole_groups, units_of
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import DefaultPreemptionArgs

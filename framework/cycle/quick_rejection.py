@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
-from ..vocabulary.arrays import Bools, Ints
 
 if TYPE_CHECKING:
     from ..plugins.base import FilterPlugin

@@ -9,25 +9,25 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
+from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
+from ..definitions.profile import Profile
+from ..definitions.status import SUCCESS, Code, Status
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
 from ..plugins.lost_state import LostScore, without_pre_filter
 from ..plugins.node_affinity import NodeAffinity
 from ..plugins.queue_quota import QueueQuota
 from ..state.state import NO_ALLOCATIONS
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
-from ..vocabulary.profile import Profile
-from ..vocabulary.status import SUCCESS, Code, Status
 from .binding import Binding
+from .capacity_dry_runs import RoomRunsByClass
 from .class_view import ClassView, ClassViews
 from .cycle_state import CycleState
 from .filter_result import STATUS_OUTSIDE, FilterResult
 from .node_filter import NodeFilter
 from .nominated_pods import Mattering, NominatedPods
 from .potential_victims import PotentialVictimsByPriority
-from .room_runs import RoomRunsByClass
-from .settled import Settled
+from .pre_filter_cache import Settled
 from .static_masks import StaticMasks
 from .verdicts import OUTSIDE, PASSED
 

@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
+from ..definitions.arrays import ArrayPool, Bools
+from ..definitions.status import Status
 from ..plugins import FilterPlugin, StaticFilter
 from ..plugins.node_affinity import NodeAffinity
-from ..vocabulary.arrays import ArrayPool, Bools
-from ..vocabulary.status import Status
 from .binding import Binding
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes import resource_api as api
-from . import checker_sums as sums
+from . import checker_capacity
 from .allocation import Allocation, Result
 from .checker_view import Reach, Served, ServedDevices, Want
 
@@ -83,7 +83,7 @@ class Checker:
         for item in new:
             yield from _ClaimCheck(self.devices, self._nodes, self._reach, item).faults()
         everything = {**(held or {}), **{item.key: item.allocation for item in new}}
-        yield from sums.faults(self.devices, everything, [item.key for item in new])
+        yield from checker_capacity.faults(self.devices, everything, [item.key for item in new])
 
 
 class _ClaimCheck:
@@ -154,7 +154,9 @@ class _ClaimCheck:
                 yield f"{where} has {result.id}, whose taints it does not tolerate"
             if served.device.consumes_counters and not self._devices.partitions:
                 yield f"{where} has {result.id}, which consumes counters"
-            yield from sums.of_result(where, want, served, result, shared=self._devices.shared(served.device))
+            yield from checker_capacity.of_result(
+                where, want, served, result, shared=self._devices.shared(served.device)
+            )
         if want.allocation_mode == "All":
             yield from self._of_all(where, want, results)
 
@@ -162,7 +164,7 @@ class _ClaimCheck:
         """Find devices that a request for all devices lacks; one that may be shared may be full."""
         chosen = {result.id for result in results}
         for id_, served in self._reached.items():
-            matching = self._devices.matches(want, served) and sums.can_give(want, served)
+            matching = self._devices.matches(want, served) and checker_capacity.can_give(want, served)
             if matching and id_ not in chosen and not self._devices.shared(served.device):
                 yield f"{where} lacks {'/'.join(id_)}, although it requests all devices"
         for pool in self._devices.pools(self._nodes[self._item.node]):

@@ -11,7 +11,7 @@ from ...models.kubernetes import resource_api as api
 
 if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
-    from ..vocabulary.releases import Release
+    from ..definitions.releases import Release
 
 Sees = Callable[["Node", api.ResourceSlice], bool]
 """Whether a node sees a slice."""

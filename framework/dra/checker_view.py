@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.semver import parse_version
-from ..vocabulary.releases import RELEASES
+from ..definitions.releases import RELEASES
 from .cel.program import EvaluationError, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .checker_pools import ServedPool, ServedPools

@@ -16,8 +16,8 @@ import numpy as np
 
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import DeviceClaim, DeviceClass, DeviceRequest, ExactDeviceRequest
+from ..definitions.arrays import Bools
 from ..index.podinfo import EARLIEST
-from ..vocabulary.arrays import Bools
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

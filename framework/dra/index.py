@@ -14,8 +14,8 @@ from ...models.errors import InputError
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.meta import KubeObject
 from ...models.validation.reading import respell
+from ..definitions.arrays import Bools
 from ..index.node_selection import selector_mask
-from ..vocabulary.arrays import Bools
 from .allocation import Allocation, read
 from .binding_conditions import has_failed
 from .cel.program import CompileError
@@ -27,8 +27,8 @@ from .selection import Selections, programs
 from .taints import put_taints
 
 if TYPE_CHECKING:
+    from ..definitions.profile import Profile
     from ..index.cluster import Cluster
-    from ..vocabulary.profile import Profile
 
 
 Consumer = int | str

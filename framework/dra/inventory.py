@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ...models.kubernetes import resource_api as api
+from ..definitions.arrays import Bools, Ints
 from ..index.node_selection import selector_mask
-from ..vocabulary.arrays import Bools, Ints
 from .counters import Counters, CounterScope
 from .devices import Attribute, Device, DeviceId, PoolId, Slice, View, qualified
 from .pools import PoolsSeen, WholePools, by_pool

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from .capacity import Amounts
     from .devices import Device, View
-    from .trial import Usage
+    from .partial_allocation import Usage
 
 MOST_DEVICES: Final = 12
 """The most candidates for which a multi-device search always finishes, even if it tries every subset."""

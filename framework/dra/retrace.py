@@ -1,7 +1,7 @@
 """Check whether the allocator could have chosen given devices for a pod on a node.
 
-Instead of searching, it applies the rules of `trial` to the given devices, in claim and request order. A
-request for all devices must have every matching device with enough capacity.
+Instead of searching, it applies the rules of `partial_allocation` to the given devices, in claim and request
+order. A request for all devices must have every matching device with enough capacity.
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,7 +11,7 @@ from .allocation import Allocation, Result, reach_of
 from .candidates import candidates
 from .claims import MOST_RESULTS, ClaimSpec, Want
 from .devices import Device, DeviceId, View
-from .trial import Trial
+from .partial_allocation import Trial
 
 if TYPE_CHECKING:
     from .index import DeviceIndex

@@ -7,7 +7,7 @@ Two symmetric branches are pruned without changing the result: permutations of o
 devices equivalent to one that already failed.
 
 Releases differ in two points (`Manner`): whether a request may have several shares of one device, and whether
-counters are lost on the way (`trial`).
+counters are lost on the way (`partial_allocation`).
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocator_experimental.go) and 1.36.2
 (allocator_incubating.go).
@@ -21,9 +21,9 @@ from .candidates import candidates
 from .claims import MOST_RESULTS, ClaimSpec, Want
 from .counters import Counters
 from .devices import Device, View
+from .partial_allocation import ConstraintError, Trial, Usage
 from .plain_shares import plain_shares
 from .selection import Refusal
-from .trial import ConstraintError, Trial, Usage
 
 MOST_STEPS: Final = 1_000_000
 """The most devices that a search examines: a machine-independent form of upstream's ten seconds."""

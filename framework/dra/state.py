@@ -21,8 +21,8 @@ from .index import Consumer, DeviceIndex, device_index
 from .pod_claims import is_extended
 
 if TYPE_CHECKING:
+    from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
-    from ..vocabulary.arrays import Ints
 
 _NOTHING: Final[Amounts] = {}
 _MAPS: Final = ("_brought", "allocations", "reserved", "_claims_of", "_exclusive", "_shares", "_consumed")
@@ -164,7 +164,7 @@ class ClaimState:
         other._index = index  # noqa: SLF001 (another of this class)
         return other
 
-    # -- what is taken (`trial.Usage`) --
+    # -- what is taken (`partial_allocation.Usage`) --
 
     def in_use(self, identity: int) -> bool:
         """Whether a device belongs to a claim alone."""

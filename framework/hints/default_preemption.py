@@ -8,8 +8,8 @@ Source: kube-scheduler 1.34.1 plugins/defaultpreemption.
 from typing import ClassVar
 
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, skip
 
 

@@ -10,13 +10,13 @@ from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import ResourceClaim
-from ..dra.pod_claims import ClaimProblem
+from ...models.kubernetes.scheduling import PodGroup
+from ..definitions import names
+from ..dra.pod_claims import ClaimProblem, PodClaims
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.objects import ObjectStore
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
-from .resource_claims import pod_claims
 
 
 class DynamicResources(HintPlugin):
@@ -71,3 +71,9 @@ class DynamicResources(HintPlugin):
         except ClaimProblem as problem:
             return skip(str(problem))
         return queue("all of the pod's claims exist")
+
+
+def pod_claims(objects: ObjectStore, gates: FeatureGates) -> PodClaims:
+    """Return a lookup of pods' claims that follows changes to the store."""
+    groups = objects.by_key(PodGroup) if gates.enabled("DRAWorkloadResourceClaims") else {}
+    return PodClaims(objects.by_key(ResourceClaim), groups)

@@ -12,10 +12,10 @@ from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.objects import ObjectStore
 from ..index.group_names import TreeName, group_name
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .group_trees import GroupTrees
 

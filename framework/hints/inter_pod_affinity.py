@@ -14,8 +14,8 @@ from ...models.kubernetes.affinity import PodAffinity, PodAffinityTerm
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .parsing import parsed
 

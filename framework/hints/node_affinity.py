@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, ClassVar, cast
 
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .parsing import matches_node
 

@@ -7,10 +7,10 @@ from typing import ClassVar
 
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.declared_features import required_features
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 

@@ -7,11 +7,10 @@ from collections.abc import Hashable
 from typing import ClassVar
 
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.events import NODE_ADD, Action, ClusterEvent, Resource
 from ..index.ports import conflict, host_ports
-from ..vocabulary import names
-from .base import HintPlugin, QueueingHint, Registration, queue, skip
-from .pods import held_a_node
+from .base import HintPlugin, QueueingHint, Registration, held_a_node, queue, skip
 
 
 class NodePorts(HintPlugin):

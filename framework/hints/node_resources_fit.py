@@ -12,11 +12,10 @@ from ...models.kubernetes.config import NodeResourcesFitArgs
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import held_requests, in_units, pod_requests
+from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
-from .base import HintPlugin, QueueingHint, Registration, queue, skip
-from .pods import held_a_node
+from .base import HintPlugin, QueueingHint, Registration, held_a_node, queue, skip
 
 _BASIC = ("cpu", "memory", "ephemeral-storage")
 

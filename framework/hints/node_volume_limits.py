@@ -9,11 +9,10 @@ from typing import ClassVar
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim, VolumeAttachment
 from ...models.kubernetes.volumes import Volume
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from ..volumes.migration import PLUGINS, handle_of, plugin_of
-from .base import HintError, HintPlugin, QueueingHint, Registration, queue, skip
-from .pods import claim_of, held_a_node
+from .base import HintError, HintPlugin, QueueingHint, Registration, claim_of, held_a_node, queue, skip
 
 
 class NodeVolumeLimits(HintPlugin):

@@ -12,11 +12,11 @@ from ...models.kubernetes.label_selectors import CompiledSelector, requirement
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ...models.snapshot import Snapshot
+from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.owners import DefaultSelectors
 from ..index.podinfo import EARLIEST
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .parsing import parsed
 

@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...models.kubernetes.features import FeatureGates
+from ..definitions.default_plugins import PLUGINS
+from ..definitions.profile import Profile
+from ..definitions.registry import PluginEntry, agree, by_name
 from ..events.events import ANY_EVENT, NODE_TAINT, Action, ClusterEvent, Resource, matches
 from ..events.objects import ObjectStore
-from ..vocabulary.default_plugins import PLUGINS
-from ..vocabulary.profile import Profile
-from ..vocabulary.registry import PluginEntry, agree, by_name
 from .base import HintPlugin, Registration
 from .default_preemption import DefaultPreemption
 from .dynamic_resources import DynamicResources

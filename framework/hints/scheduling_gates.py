@@ -6,9 +6,9 @@ Source: kube-scheduler 1.34.1 plugins/schedulinggates.
 from typing import ClassVar
 
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 

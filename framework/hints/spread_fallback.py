@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, cast
 from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
-from ..events.moment import TIME_PASSED, Moment
+from ..events.time_event import TIME_PASSED, Moment
 from ..index.fallback import criteria_held, falls_back, may_fall_back
 from .base import QueueingHint, Registration, queue, skip
 from .pod_topology_spread import PodTopologySpread

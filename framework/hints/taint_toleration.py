@@ -8,10 +8,10 @@ from typing import ClassVar
 
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.taints import first_untolerated
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 

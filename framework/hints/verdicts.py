@@ -9,12 +9,12 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ..definitions.profile import Profile, profiles_of
+from ..definitions.releases import RELEASES
 from ..events.changes import identity, occurrences
 from ..events.events import ClusterEvent
-from ..events.moment import time_event
 from ..events.objects import ObjectStore
-from ..vocabulary.profile import Profile, profiles_of
-from ..vocabulary.releases import RELEASES
+from ..events.time_event import time_event
 from .base import QueueingHint, ask
 from .registry import HintMap
 

@@ -16,8 +16,8 @@ from ...models.kubernetes.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .node_volume_limits import claim_names, volume_traits
 

@@ -8,8 +8,8 @@ from typing import ClassVar
 
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import PersistentVolumeClaim
+from ..definitions import names
 from ..events.events import NODE_ADD, Action, ClusterEvent, Resource
-from ..vocabulary import names
 from ..volumes.disks import conflict, disks
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .node_volume_limits import volume_traits

@@ -8,8 +8,8 @@ from typing import ClassVar
 
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..vocabulary import names
 from ..volumes.zones import zones_of
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 from .volume_restrictions import named_claims

@@ -15,16 +15,17 @@ from numpy.typing import NDArray
 from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
-from ..vocabulary import names
-from ..vocabulary.arrays import ArrayPool, Bools, Ints
-from ..vocabulary.domains import Domains
-from ..vocabulary.profile import Profile, profiles_of
-from ..vocabulary.releases import RELEASES
-from ..vocabulary.resources import FIRST_RESOURCES
+from ..definitions import names
+from ..definitions.arrays import ArrayPool, Bools, Ints
+from ..definitions.domains import Domains
+from ..definitions.profile import Profile, profiles_of
+from ..definitions.releases import RELEASES
+from ..definitions.resources import FIRST_RESOURCES
 from .affinity import TermParser
 from .fallback import criteria_held
 from .matchers import Matcher, MatcherIndex, UnitMembers
 from .owners import DefaultSelectors
+from .parse_cache import Readings
 from .podinfo import (
     EARLIEST,
     PodInfo,
@@ -34,7 +35,6 @@ from .podinfo import (
 )
 from .ports import host_ports
 from .queue_order import queue_key
-from .readings import Readings
 from .taints import TaintClasses
 
 if TYPE_CHECKING:

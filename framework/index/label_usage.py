@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from ...models.kubernetes.label_index import Scope, index_scopes
 from ...models.kubernetes.label_selectors import CompiledSelector
-from ..vocabulary import names
+from ..definitions import names
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import PodTopologySpreadArgs

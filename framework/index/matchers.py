@@ -14,7 +14,7 @@ import numpy as np
 
 from ...models.kubernetes.label_index import LabelIndex
 from ...models.kubernetes.label_selectors import CompiledSelector
-from ..vocabulary.arrays import Bools, Ints
+from ..definitions.arrays import Bools, Ints
 
 
 class LabelClass(NamedTuple):

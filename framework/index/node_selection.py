@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm, NodeSelector, Requirement
-from ..vocabulary.arrays import Bools
+from ..definitions.arrays import Bools
 
 if TYPE_CHECKING:
     from .cluster import Cluster

@@ -19,7 +19,7 @@ from ...models.kubernetes.pod import Toleration
 from ...models.validation.creation.names import decimal_integer
 
 if TYPE_CHECKING:
-    from ..vocabulary.arrays import Ints
+    from ..definitions.arrays import Ints
 
 HARD_EFFECTS: Final = ("NoSchedule", "NoExecute")
 

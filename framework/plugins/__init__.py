@@ -1,15 +1,15 @@
 """kube-scheduler's in-tree plugins, one file each, under upstream's names.
 
-`vocabulary.default_plugins.PLUGINS` defines their extension points, order and default weights. This module
+`definitions.default_plugins.PLUGINS` defines their extension points, order and default weights. This module
 has a factory for each one that filters or scores.
 """
 
 from collections.abc import Mapping
 from typing import Final
 
-from ..vocabulary import registry
-from ..vocabulary.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
-from ..vocabulary.registry import RegistryError, agree, by_name
+from ..definitions import registry
+from ..definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
+from ..definitions.registry import RegistryError, agree, by_name
 from .base import FilterPlugin, LocalFilter, Plugin, Scope, ScorePlugin, StaticFilter
 from .dynamic_resources import DynamicResources
 from .image_locality import ImageLocality

@@ -13,9 +13,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import PluginArgs
-from ..index.missing import Missing
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.status import Code, Status
+from ..definitions.arrays import Bools, Ints
+from ..definitions.status import Code, Status
+from ..index.shortfalls import Missing
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

@@ -15,18 +15,18 @@ import numpy as np
 
 from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.quantity import format_quantity
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation, write
-from ..dra.answers import ERROR, FAULTY, FITS, NO_ROOM, TIMEOUT, Answer, Answers
+from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_ROOM, TIMEOUT, Answer, Answers
 from ..dra.claims import ClaimSpec
 from ..dra.extended import IN_MEMORY, claim_for, mapped_resources, offered, requested
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem, extended_claim
-from ..dra.repeats import Repeats
+from ..dra.repeated_allocation import Repeats
 from ..dra.search import Manner
-from ..index.missing import Missing
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.status import Code, Status
+from ..index.shortfalls import Missing
 from .base import FilterPlugin, ScorePlugin, Verdicts, default_normalize
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 import numpy as np
 
 from ...models.kubernetes.images import normalized
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.releases import ImageVolumes
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.releases import ImageVolumes
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin
 
 if TYPE_CHECKING:

@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING, ClassVar, Final, cast
 import numpy as np
 
 from ...models.kubernetes.config import InterPodAffinityArgs, PluginArgs
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.domains import Domains
+from ..definitions.status import Code
 from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
-from ..index.missing import Missing, label_of, named, selected
+from ..index.shortfalls import Missing, label_of, named, selected
 from ..rules.affinity import matches_all, matches_incoming
 from ..rules.affinity_groups import Kind, groups_about, term_matcher
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.domains import Domains
-from ..vocabulary.status import Code
 from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 import numpy as np
 
 from ...models.kubernetes.config import PluginArgs
-from ..index.missing import Missing
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.default_plugins import PRE_FILTER
-from ..vocabulary.status import Code, Status
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.default_plugins import PRE_FILTER
+from ..definitions.status import Code, Status
+from ..index.shortfalls import Missing
 from .base import Plugin, Scope, ScorePlugin, StaticFilter, Verdicts
 from .node_affinity import NodeAffinity
 

@@ -13,11 +13,11 @@ from ...models.kubernetes.affinity import NodeAffinity as NodeAffinitySpec
 from ...models.kubernetes.affinity import PreferredSchedulingTerm
 from ...models.kubernetes.config import NodeAffinityArgs, PluginArgs
 from ...models.kubernetes.label_selectors import CompiledTerm, NodeSelector, Requirement, requirement
-from ..index.missing import Missing, condition, label_of
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.status import Code, Status
 from ..index.node_selection import required_mask, selector_mask, term_mask
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.status import Code, Status
+from ..index.shortfalls import Missing, condition, label_of
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
 
 if TYPE_CHECKING:

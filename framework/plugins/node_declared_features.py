@@ -7,9 +7,9 @@ from typing import ClassVar, Final
 
 import numpy as np
 
+from ..definitions import names
 from ..index.declared_features import required_features
-from ..index.missing import Missing
-from ..vocabulary import names
+from ..index.shortfalls import Missing
 from .base import StaticFilter, Verdicts
 
 REASON: Final = "node(s) didn't match Pod's required features"

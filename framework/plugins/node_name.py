@@ -8,7 +8,7 @@ from typing import ClassVar, Final
 
 import numpy as np
 
-from ..vocabulary import names
+from ..definitions import names
 from .base import StaticFilter, Verdicts
 
 REASON: Final = "node(s) didn't match the requested node name"

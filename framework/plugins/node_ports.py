@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import numpy as np
 
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.status import Code
 from ..index.matchers import Matcher
-from ..index.missing import Missing, named
 from ..index.ports import HostPort, conflict
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.status import Code
+from ..index.shortfalls import Missing, named
 from .base import LocalFilter, Nodes, Verdicts
 
 if TYPE_CHECKING:

@@ -15,10 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import NodeResourcesBalancedAllocationArgs, PluginArgs
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.releases import BalancedAllocation
 from ..rules.scored_resources import Amounts, ScoredResources
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.releases import BalancedAllocation
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin
 
 if TYPE_CHECKING:

@@ -13,14 +13,14 @@ import numpy as np
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
 from ...models.kubernetes.requests import extended_resource
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..definitions.resources import Rows, block, rows_of
+from ..definitions.status import Code
 from ..dra.extended import mapped_resources
 from ..dra.extended import offered as nodes_that_offer
-from ..index.missing import Missing, short_of
+from ..index.shortfalls import Missing, short_of
 from ..rules.scored_resources import Amounts, ScoredResources
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
-from ..vocabulary.resources import Rows, block, rows_of
-from ..vocabulary.status import Code
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:

@@ -9,10 +9,10 @@ from typing import ClassVar, Final
 import numpy as np
 
 from ...models.kubernetes.node import Taint
-from ..index.missing import Missing
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..index.shortfalls import Missing
 from ..index.taints import tolerates
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
 from .base import StaticFilter, Verdicts
 
 REASON: Final = "node(s) were unschedulable"

@@ -20,16 +20,16 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
-from ..index.missing import Missing
-from ..vocabulary import names
-from ..vocabulary.status import Code
+from ..definitions import names
+from ..definitions.status import Code
+from ..index.shortfalls import Missing
 from ..volumes.attachments import Attached, Brought, attachments_of
-from ..volumes.uses import volume_counts, with_volumes
+from ..volumes.pod_volumes import volume_counts, with_volumes
 from .base import FilterPlugin, NodeCapacity, Verdicts
 
 if TYPE_CHECKING:
+    from ..definitions.arrays import Bools, Ints
     from ..state.state import State
-    from ..vocabulary.arrays import Bools, Ints
 
 REASON: Final = "node(s) exceed max volume count"
 ABSENT: Final = "{driver} CSI driver is not installed on the node"

@@ -20,13 +20,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import PluginArgs
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.domains import Bins, Domains
+from ..definitions.status import Code
 from ..index.matchers import Matcher
-from ..index.missing import Missing
+from ..index.shortfalls import Missing
 from ..rules import spread
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.domains import Bins, Domains
-from ..vocabulary.status import Code
 from .base import MAX_NODE_SCORE, FilterPlugin, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, ClassVar
 import numpy as np
 
 from ...models.quota_tree import QuotaUsage
-from ..index.charges import charges_by_nodes, is_charged
-from ..index.missing import Missing
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..index.quota_charges import charges_by_nodes, is_charged
+from ..index.shortfalls import Missing
 from .base import FilterPlugin, Verdicts
 
 if TYPE_CHECKING:

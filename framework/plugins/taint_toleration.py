@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 import numpy as np
 
-from ..index.missing import Missing
+from ..definitions import names
+from ..definitions.arrays import Ints
+from ..index.shortfalls import Missing
 from ..index.taints import count_soft_untolerated, first_untolerated
 from ..rules.tolerations import tolerated_mask
-from ..vocabulary import names
-from ..vocabulary.arrays import Ints
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
 
 if TYPE_CHECKING:

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple, cast
 import numpy as np
 
 from ...models.kubernetes.config import PluginArgs, UtilizationShapePoint, VolumeBindingArgs
-from ..index.missing import Missing
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.status import Code, Status
+from ..definitions import names
+from ..definitions.arrays import Bools, Ints
+from ..definitions.status import Code, Status
+from ..index.shortfalls import Missing
 from ..volumes.binding import ALL, GONE, NO_VOLUME, OUT_OF_REACH, Need, binder_of
 from ..volumes.claims import claims_of
+from ..volumes.pod_volumes import uses_of
 from ..volumes.provisioning import NO_SPACE
-from ..volumes.uses import uses_of
 from ..volumes.utilization import utilizations
 from .base import FilterPlugin, ScorePlugin, Verdicts
 from .node_resources_fit import shape_table

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import numpy as np
 
-from ..index.missing import Missing, named
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools
-from ..vocabulary.status import Code, Status
+from ..definitions import names
+from ..definitions.arrays import Bools
+from ..definitions.status import Code, Status
+from ..index.shortfalls import Missing, named
 from ..volumes.claims import not_found
 from ..volumes.disks import Disk, conflict
+from ..volumes.pod_volumes import uses_of, with_volumes
 from ..volumes.storage import storage_of
-from ..volumes.uses import uses_of, with_volumes
 from .base import FilterPlugin, Verdicts
 
 if TYPE_CHECKING:

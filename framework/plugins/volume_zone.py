@@ -11,14 +11,14 @@ from typing import ClassVar, Final
 import numpy as np
 
 from ...models.kubernetes.node import ZONE
-from ..index.missing import Missing, label_of
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools
-from ..vocabulary.status import Code, Status
+from ..definitions import names
+from ..definitions.arrays import Bools
+from ..definitions.status import Code, Status
+from ..index.shortfalls import Missing, label_of
 from ..volumes.claims import not_found
 from ..volumes.migration import OLD_REGION, OLD_ZONE, REGION
+from ..volumes.pod_volumes import uses_of
 from ..volumes.storage import storage_of
-from ..volumes.uses import uses_of
 from ..volumes.zones import LABELS, Zones, zones_of
 from .base import StaticFilter, Verdicts
 

@@ -10,11 +10,11 @@ from collections.abc import Collection
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import GroupSpec, PodGroup, Workload
+from ..definitions.workload_cycles import WorkloadCycle
 from ..events.objects import ObjectStore
 from ..hints.group_trees import GroupTrees
 from ..index.group_names import GroupName, group_name
 from ..rules.groups import missing_of_group
-from ..vocabulary.workload_cycles import WorkloadCycle
 
 
 class Gangs:

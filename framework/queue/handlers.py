@@ -10,12 +10,12 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup
+from ..definitions import names
 from ..events import events
 from ..events.changes import Audience, Occurrence, occurrences
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.affinity import parse_terms
 from ..index.group_names import group_name
-from ..vocabulary import names
 from .node_check import may_fit
 from .queued_pod import QueuedPod
 from .scheduling_queue import SchedulingQueue

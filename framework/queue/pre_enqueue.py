@@ -8,13 +8,13 @@ from typing import Final
 
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
+from ..definitions.default_plugins import PRE_ENQUEUE
+from ..definitions.profile import Profile
 from ..dra.pod_claims import ClaimProblem
 from ..events.changes import identity
 from ..events.objects import ObjectStore
-from ..hints.resource_claims import pod_claims
-from ..vocabulary import names
-from ..vocabulary.default_plugins import PRE_ENQUEUE
-from ..vocabulary.profile import Profile
+from ..hints.dynamic_resources import pod_claims
 from .gangs import Gangs
 from .queued_pod import QueuedPod
 

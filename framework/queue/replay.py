@@ -8,9 +8,9 @@ from ...models.inputs.recordings import Step, Timeline
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
+from ..definitions.releases import RELEASES
+from ..definitions.workload_cycles import PROPOSAL
 from ..events.objects import ObjectStore
-from ..vocabulary.releases import RELEASES
-from ..vocabulary.workload_cycles import PROPOSAL
 from .clock import VirtualClock, from_seconds, to_seconds
 from .handlers import EventHandlers
 from .periodic import work_until

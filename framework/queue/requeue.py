@@ -12,7 +12,7 @@ from ..events.changes import Audience, Occurrence, identity
 from ..events.events import ClusterEvent
 from ..hints.base import Registration, ask
 from ..hints.registry import HintMap
-from .counts import QueueCounts
+from .metrics import QueueCounts
 from .queued_pod import QueuedPod
 from .unschedulable import Group, UnschedulablePods
 

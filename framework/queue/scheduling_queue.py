@@ -16,20 +16,20 @@ from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
+from ..definitions.profile import profiles_of
+from ..definitions.releases import RELEASES
 from ..events import events
 from ..events.changes import Occurrence, identity, pod_events, schedulable_change
 from ..events.events import ClusterEvent
-from ..events.moment import TIME_PASSED, time_event
 from ..events.objects import ObjectStore
+from ..events.time_event import TIME_PASSED, time_event
 from ..hints.registry import HintMap
-from ..vocabulary.profile import profiles_of
-from ..vocabulary.releases import RELEASES
-from . import counts as labels
+from . import metrics as labels
 from .backoff import BackoffQueue
 from .clock import SECOND, VirtualClock, floor_to_second
-from .counts import ACTIVE, UNSCHEDULABLE, QueueCounts
 from .gangs import Gangs
 from .in_flight import InFlight
+from .metrics import ACTIVE, UNSCHEDULABLE, QueueCounts
 from .nominator import Nominator
 from .pre_enqueue import PreEnqueue
 from .queued_pod import QueuedPod

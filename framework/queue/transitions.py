@@ -11,8 +11,8 @@ from typing import Final
 from ..events import events
 from .backoff import BackoffQueue
 from .clock import VirtualClock
-from .counts import ACTIVE, BACKOFF, UNSCHEDULABLE, QueueCounts
 from .heap import PodHeap
+from .metrics import ACTIVE, BACKOFF, UNSCHEDULABLE, QueueCounts
 from .nominator import Nominator
 from .pre_enqueue import PreEnqueue
 from .queued_pod import QueuedPod

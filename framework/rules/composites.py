@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..vocabulary.workload_cycles import V1_37
+from ..definitions.workload_cycles import V1_37
 from .groups import Group, group_of, groups, is_evicted_whole, required_keys
 from .hierarchy import Child, Hierarchy, groups_needed, hierarchy
 

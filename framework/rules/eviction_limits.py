@@ -15,8 +15,8 @@ from ...models.kubernetes.annotations import NON_PREEMPTIBLE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
-    from ..vocabulary.arrays import Bools
 
 
 def spared(cluster: Cluster) -> Bools | None:

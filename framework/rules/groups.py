@@ -17,9 +17,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
+from ..definitions.workload_cycles import V1_37, WorkloadCycle
 from ..index.group_names import GroupName, group_name
 from ..index.queue_order import queue_key
-from ..vocabulary.workload_cycles import V1_37, WorkloadCycle
 from .hierarchy import hierarchy, knows_trees
 
 if TYPE_CHECKING:

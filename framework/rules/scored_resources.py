@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import ResourceSpec
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, block, rows_of
+from ..definitions.arrays import Bools, Ints
+from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, block, rows_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

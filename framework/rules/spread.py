@@ -14,12 +14,12 @@ from ...models.kubernetes.config import PodTopologySpreadArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector, requirement
 from ...models.kubernetes.pod import TopologySpreadConstraint
+from ..definitions import names
+from ..definitions.arrays import Bools
 from ..index.fallback import falls_back
 from ..index.matchers import Matcher
 from ..index.node_selection import required_mask
 from ..index.podinfo import PodInfo
-from ..vocabulary import names
-from ..vocabulary.arrays import Bools
 from .tolerations import tolerated_mask
 
 if TYPE_CHECKING:

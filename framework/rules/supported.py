@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
+from ..definitions import names
+from ..definitions.default_plugins import PRE_BIND, RESERVE, spelled
 from ..dra.index import device_index
-from ..vocabulary import names
-from ..vocabulary.default_plugins import PRE_BIND, RESERVE, spelled
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

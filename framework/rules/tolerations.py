@@ -6,9 +6,9 @@ Source: kube-scheduler 1.34.1 plugins/tainttoleration.
 import numpy as np
 
 from ...models.kubernetes.pod import Toleration
+from ..definitions.arrays import Bools
 from ..index.cluster import Cluster
 from ..index.taints import first_untolerated
-from ..vocabulary.arrays import Bools
 
 
 def tolerated_mask(cluster: Cluster, tolerations: tuple[Toleration, ...]) -> Bools:

@@ -7,12 +7,12 @@ import numpy as np
 
 from ..cycle.budget_ledger import Ledger
 from ..cycle.cycle import Cycle, run_post_filter, schedule_one
-from ..cycle.kinds import kind_of
+from ..cycle.equivalent_pods import kind_of
 from ..cycle.runtime import framework_for
+from ..definitions import names
+from ..definitions.message import NO_NODES, fit_error
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group
-from ..vocabulary import names
-from ..vocabulary.message import NO_NODES, fit_error
 from ..workload.reasons import Reason, reasons_of_group
 from ..workload.units import group_in_cycle
 

@@ -22,13 +22,13 @@ from ..cycle.cycle import Cycle, apply, complete, schedule_one
 from ..cycle.filter_result import STATUS_OUTSIDE, FilterResult
 from ..cycle.preemption import NOT_HELPFUL, dry_run
 from ..cycle.runtime import Framework, framework_for
+from ..definitions.status import Code, Status
 from ..index.cluster import Cluster
-from ..index.missing import Missing
+from ..index.shortfalls import Missing
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group, group_of
 from ..rules.supported import require_supported
 from ..state.state import State
-from ..vocabulary.status import Code, Status
 from ..workload.cycle import schedule_group
 from ..workload.outcome import Member
 from ..workload.units import opening, units

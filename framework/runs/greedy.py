@@ -20,14 +20,14 @@ from ...models.memory import collect_young, no_collection
 from ...models.progress import ProgressListener, unwatched
 from ..cycle.budget_ledger import Ledger
 from ..cycle.cycle import Cycle, apply, schedule_one
-from ..cycle.kinds import kind_of
+from ..cycle.equivalent_pods import kind_of
 from ..cycle.preemption import WAITING
 from ..cycle.runtime import framework_for
 from ..dra.index import claim_keys
-from ..measures.composite_rules import gaining_stand
 from ..rules.groups import Group
 from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
+from ..workload.composite_rules import gaining_stand
 from ..workload.cycle import schedule_group
 from ..workload.units import opening, units
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..index.charges import charges_by_nodes, charges_on, is_charged
+from ..index.quota_charges import charges_by_nodes, charges_on, is_charged
 from ..plugins.queue_quota import shortfall
 from ..rules.composites import gang_of
 from ..rules.groups import group_of
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ...models.quota_tree import QuotaUsage
     from ..index.cluster import Cluster
-    from ..index.missing import Missing
+    from ..index.shortfalls import Missing
 
 
 def starting_with(cluster: Cluster, i: int) -> list[int]:

@@ -13,13 +13,13 @@ from ..build import build_cluster
 from ..cycle.budget_ledger import Ledger
 from ..cycle.cycle import Cycle, apply, complete, schedule_one
 from ..cycle.runtime import framework_for
+from ..definitions.arrays import Bools
+from ..definitions.status import Status
 from ..index.cluster import Cluster
 from ..index.queue_order import queue_key
 from ..rules.groups import Group, groups
 from ..rules.supported import require_supported
 from ..state.state import State
-from ..vocabulary.arrays import Bools
-from ..vocabulary.status import Status
 from ..workload.cycle import schedule_group
 from ..workload.units import opening, units
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..definitions.arrays import Bools, Ints
+from ..definitions.domains import Bins
 from ..index.matchers import Matcher, UnitMembers
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.domains import Bins
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from ..vocabulary.arrays import Ints
+from ..definitions.arrays import Ints
 from .dirty_nodes import DirtyNodes
 
 if TYPE_CHECKING:

@@ -3,32 +3,67 @@
 Totals are updated incrementally, so a plugin evaluates all nodes in O(N) without scanning pods.
 """
 
-from collections.abc import Hashable, Iterable, Mapping
+from __future__ import annotations
+
+from copy import copy
 from itertools import count
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ..dra.allocation import Allocation
+from ...models.quota_tree import QuotaUsage
 from ..dra.state import ClaimState
-from ..index.matchers import Matcher
-from ..vocabulary.arrays import Bools, Ints
-from ..vocabulary.domains import Bins
+from ..index.quota_charges import charges_on, is_charged
 from ..volumes.state import VolumeState
 from .counters import Counters
 from .dirty_nodes import DirtyNodes
 from .nominations import Nominations
-from .quota_state import QuotaState
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable, Mapping
+
     from numpy.typing import NDArray
 
+    from ..definitions.arrays import Bools, Ints
+    from ..definitions.domains import Bins
+    from ..dra.allocation import Allocation
     from ..index.cluster import Cluster
+    from ..index.matchers import Matcher
+    from ..index.quota_charges import Amounts
 
 _versions = count(1)
 
 NO_ALLOCATIONS: Final[Mapping[str, Allocation]] = MappingProxyType({})
+
+
+class QuotaState:
+    """The quota usage of a state, and the amounts that each placed pod will release."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.usage = QuotaUsage(cluster.snapshot.quotas)
+        self._charged: dict[int, Amounts] = {}
+
+    def start(self, cluster: Cluster) -> None:
+        """Charge the running pods of the input."""
+        for i in cluster.bound:
+            self.place(cluster, i, cluster.pods[i].initial_node)
+
+    def place(self, cluster: Cluster, i: int, n: int) -> None:
+        """Charge pod i for node n."""
+        if is_charged(cluster, i):
+            self._charged[i] = charges_on(cluster, i, n)
+            self.usage.charge(self._charged[i])
+
+    def remove(self, i: int) -> None:
+        """Release what pod i was charged."""
+        self.usage.charge(self._charged.pop(i, ()), -1)
+
+    def copy(self) -> QuotaState:
+        """Return an independent copy."""
+        other = copy(self)
+        other.usage, other._charged = self.usage.copy(), dict(self._charged)  # noqa: SLF001
+        return other
 
 
 class State:
@@ -76,7 +111,7 @@ class State:
         "volumes",
     )
 
-    def __init__(self, cluster: "Cluster") -> None:
+    def __init__(self, cluster: Cluster) -> None:
         n, p = cluster.n_nodes, len(cluster.pods)
         self.cluster = cluster
         self.node_of: NDArray[np.int32] = np.full(p, -1, dtype=np.int32)
@@ -95,7 +130,7 @@ class State:
         self.nominations_version = next(_versions)
 
     @classmethod
-    def initial(cls, cluster: "Cluster", *, nominations: bool = False) -> "State":
+    def initial(cls, cluster: Cluster, *, nominations: bool = False) -> State:
         """Return the state of the input: bound pods in place, terminating ones marked.
 
         Parameters
@@ -113,7 +148,7 @@ class State:
         return state
 
     @classmethod
-    def _of_input(cls, cluster: "Cluster") -> "State":
+    def _of_input(cls, cluster: Cluster) -> State:
         state = cls(cluster)
         bound = np.array(cluster.bound, dtype=np.int64)
         nodes = np.array([cluster.pods[i].initial_node for i in cluster.bound], dtype=np.int64)
@@ -303,7 +338,7 @@ class State:
         terminating = self.terminating if alive else None
         return self._counters.get(matcher, bins, self.node_of, terminating)[:-1].copy()
 
-    def copy(self) -> "State":
+    def copy(self) -> State:
         """Return an independent copy."""
         other = object.__new__(type(self))
         other.cluster = self.cluster
@@ -324,7 +359,7 @@ class State:
         other.nominations_version = self.nominations_version
         return other
 
-    def without_nominations(self) -> "State":
+    def without_nominations(self) -> State:
         """Return a copy without nominations."""
         other = self.copy()
         for i in self.nominated:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from .offers import Offers, Wish, offers_of
+from .unbound_volumes import Offers, Wish, offers_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
-from ..vocabulary.arrays import Bools, Ints
+from ..definitions.arrays import Bools, Ints
 from .migration import PLUGINS, counts_on, handle_of, plugin_of
+from .pod_volumes import belongs_to, uses_of
 from .storage import storage_of
-from .uses import belongs_to, uses_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

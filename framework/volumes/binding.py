@@ -16,8 +16,8 @@ from numpy.typing import NDArray
 
 from .assumed import Assumed, Shelf
 from .claims import ANY_NODE, MISSING, PodClaims, Unbound, claims_of
-from .offers import offers_of
 from .provisioning import NO_SPACE, NOWHERE, provisioning
+from .unbound_volumes import offers_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

@@ -10,12 +10,12 @@ import numpy as np
 
 from ...models.kubernetes.annotations import SELECTED_NODE
 from ...models.kubernetes.storage import PersistentVolumeClaim
-from ..vocabulary.arrays import Bools
+from ..definitions.arrays import Bools
 from .attachments import attachments_of
 from .migration import PLUGINS, announces, plugin_of, translated_affinity
-from .offers import Wish, offers_of, wish_of
+from .pod_volumes import ClaimUse, belongs_to, uses_of
 from .storage import is_bound, reachable, storage_of
-from .uses import ClaimUse, belongs_to, uses_of
+from .unbound_volumes import Wish, offers_of, wish_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

@@ -19,10 +19,10 @@ from ...models.kubernetes.label_selectors import (
 )
 from ...models.kubernetes.quantity import unit_ceil
 from ...models.kubernetes.storage import StorageClass
+from ..definitions.arrays import Bools
 from ..index.node_selection import requirement_mask, selector_mask
-from ..vocabulary.arrays import Bools
-from .offers import Wish
 from .storage import NO_PROVISIONER, Storage, storage_of
+from .unbound_volumes import Wish
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

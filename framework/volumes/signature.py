@@ -13,9 +13,9 @@ from ...models.kubernetes.storage import PersistentVolumeClaim
 from .attachments import attachments_of
 from .claims import claims_of
 from .migration import plugin_of
-from .offers import offers_of, wish_of
+from .pod_volumes import ClaimUse, uses_of
 from .storage import is_bound, storage_of
-from .uses import ClaimUse, uses_of
+from .unbound_volumes import offers_of, wish_of
 from .zones import zones_of
 
 if TYPE_CHECKING:

@@ -10,11 +10,11 @@ from .assumed import Assumed
 from .attachments import Attached, attachments_of
 from .binding import Bindings, binder_of
 from .claims import claims_of
-from .uses import uses_of
+from .pod_volumes import uses_of
 
 if TYPE_CHECKING:
+    from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
-    from ..vocabulary.arrays import Ints
 
 
 class VolumeState:

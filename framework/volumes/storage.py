@@ -16,8 +16,8 @@ from ...models.kubernetes.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
+from ..definitions.arrays import Bools
 from ..index.node_selection import requirement_mask, selector_mask
-from ..vocabulary.arrays import Bools
 
 if TYPE_CHECKING:
     from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm

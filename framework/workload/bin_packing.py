@@ -8,7 +8,7 @@ scale nor weights.  Source: KEP-5732, "Scheduler Plugins".
 
 from typing import TYPE_CHECKING, ClassVar
 
-from ..vocabulary import names
+from ..definitions import names
 from .interfaces import PlacementScorer
 from .placement import Assignment, Placement, PodGroupInfo
 

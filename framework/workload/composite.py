@@ -14,13 +14,13 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ..cycle.cycle import Cycle, apply
+from ..definitions.status import Code, Status
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from ..vocabulary.status import Code, Status
 from .attempt import Attempt, attempt
 from .feasible import infeasible
 from .placement import Placement, PodGroupInfo, info_of
-from .placing import feasible_attempts, generate
+from .placement_cycle import feasible_attempts, generate
 from .variants import Candidate, WorkloadCycleVariant
 
 if TYPE_CHECKING:

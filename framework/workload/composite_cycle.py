@@ -12,15 +12,15 @@ import numpy as np
 
 from ..cycle.cycle import Cycle, apply, complete
 from ..cycle.runtime import framework_for
+from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
-from ..vocabulary.message import NO_NODES
 from .attempt import Attempt, walk
-from .choice import variant_of_trees
 from .composite import TreeWalk, Trial
 from .outcome import Member
 from .placement import Assignment, Placement, info_of
-from .placing import WAITING, PlacedCycle, nominated_member
+from .placement_cycle import WAITING, PlacedCycle, nominated_member
 from .preemption import make_room
+from .variant_selection import variant_of_trees
 from .variants import NOBODY
 
 if TYPE_CHECKING:

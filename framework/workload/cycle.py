@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .choice import variant_for
 from .composite_cycle import schedule_tree
 from .outcome import GroupCycle
 from .placement import info_of
-from .placing import PlacedCycle, place_group
+from .placement_cycle import PlacedCycle, place_group
 from .v1_36.cycle import try_group
 from .v1_36.variant import V1_36
+from .variant_selection import variant_for
 
 if TYPE_CHECKING:
     from ..cycle.budget_ledger import Ledger

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 import numpy as np
 
+from ..definitions import names
+from ..definitions.status import SUCCESS, Code, Status
 from ..dra.allocation import Allocation, write
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
 from ..dra.search import SearchError, SearchTimeout, allocate
-from ..vocabulary import names
-from ..vocabulary.status import SUCCESS, Code, Status
 from .interfaces import PlacementGenerator, PlacementState
 from .placement import Placement, PodGroupInfo
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
-from ..vocabulary.status import Status
+from ..definitions.status import Status
 from .placement import Assignment, Placement, PodGroupInfo
 
 if TYPE_CHECKING:

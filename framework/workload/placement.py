@@ -7,10 +7,10 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ..definitions.arrays import Bools
 from ..dra.allocation import Allocation
 from ..rules.groups import Group
 from ..state.state import NO_ALLOCATIONS
-from ..vocabulary.arrays import Bools
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 
 from ..cycle.runtime import framework_for
+from ..definitions import names
 from ..plugins.node_resources_fit import wanted_room
-from ..vocabulary import names
 from .interfaces import PlacementScorer
 from .placement import Assignment, Placement, PodGroupInfo
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..cycle.cycle import apply, find_node
+from ..cycle.group_victims import units_of
 from ..cycle.preemption import (
     LIMITED,
     NEVER,
@@ -26,7 +27,6 @@ from ..cycle.preemption import (
 )
 from ..cycle.reprieve_order import protected, violating
 from ..cycle.runtime import framework_for
-from ..cycle.whole_groups import units_of
 from ..index.affinity import PodTerms
 from ..rules.queue_preemption import preempts_by_priority
 from ..rules.spread import hard_constraints
@@ -85,7 +85,7 @@ def make_room(
     Parameters
     ----------
     variant, state, info, ledger
-        As for `placing.place_group`.
+        As for `placement_cycle.place_group`.
     place : callable
         From a state without the possible victims, the members that find a node there, with their nodes.
     apart : callable

@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING
 
 from ..cycle.runtime import framework_for
+from ..definitions import names
 from ..rules.groups import Group
-from ..vocabulary import names
 from .cycle import schedule_group
 from .outcome import GroupCycle, Member
 

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from ...models.kubernetes.config import ResourceSpec
+from ..definitions import names
+from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY
 from ..plugins.base import MAX_NODE_SCORE
-from ..vocabulary import names
-from ..vocabulary.resources import CPU, EPHEMERAL_STORAGE, MEMORY
 from .interfaces import PlacementScorer
 from .placement import Assignment, Placement, PodGroupInfo
 

@@ -9,10 +9,10 @@ Sources: KEP-5732, "Candidate Placement Generation"; kube-scheduler plugins/topo
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 
+from ..definitions import names
+from ..definitions.domains import Domains
+from ..definitions.status import Code, Status
 from ..rules.groups import OFF_KEY, pinned_domains
-from ..vocabulary import names
-from ..vocabulary.domains import Domains
-from ..vocabulary.status import Code, Status
 from .interfaces import PlacementGenerator
 from .placement import Placement, PodGroupInfo
 

@@ -7,7 +7,7 @@ from ..index.queue_order import queue_key
 from ..rules.composites import tree_of
 from ..rules.groups import Group, group_of, groups
 from ..state.state import State
-from .choice import variant_for
+from .variant_selection import variant_for
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster

@@ -17,8 +17,8 @@ from .dependencies import counts_for, has_ordering_rules, repelling_keys
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
+    from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
-    from ...framework.vocabulary.arrays import Bools
     from ..disruption.moves.moving import Moving
 
 

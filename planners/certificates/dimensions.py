@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from ...framework.definitions import names
 from ...framework.dra.candidates import candidates
 from ...framework.dra.capacity import capacities
 from ...framework.dra.extended import offered, requested
@@ -19,17 +20,16 @@ from ...framework.dra.pod_claims import ClaimProblem
 from ...framework.index.ports import conflict
 from ...framework.plugins.node_resources_fit import wanted_room
 from ...framework.state.state import State
-from ...framework.vocabulary import names
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ...framework.definitions.arrays import Ints
     from ...framework.dra.claims import Want
     from ...framework.dra.devices import Device
     from ...framework.dra.state import ClaimState
     from ...framework.index.cluster import Cluster
-    from ...framework.vocabulary.arrays import Ints
 
 
 class Dimension(NamedTuple):

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.measures.weights import weights_of
-from ...framework.rules.belonging import belonging_level
+from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
 from ...framework.rules.eviction_limits import spared
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import groups
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
+from ...framework.rules.victim_levels import belonging_level
 from ...models import tiers
 from ...models.certificate import RELAXATION
 from .dimensions import dimensions
@@ -28,8 +28,8 @@ from .program import Program, Row
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
+    from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
-    from ...framework.vocabulary.arrays import Ints
 
 MOST_POOLS: Final = 32
 

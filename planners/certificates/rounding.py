@@ -19,7 +19,7 @@ from .program import Row
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from .relaxation import Relaxation
 
 SCALE: Final = 120

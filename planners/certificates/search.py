@@ -20,8 +20,8 @@ from .verifier import Verifier, cost_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
-    from ...framework.vocabulary.arrays import Ints
     from ...models.plan import Plan, Tier
     from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.definitions import names
 from ...framework.rules.affinity import matches_incoming, required_anti_affinity
 from ...framework.rules.spread import (
     SpreadConstraint,
@@ -16,15 +17,14 @@ from ...framework.rules.spread import (
     hard_constraints,
     spread_matches,
 )
-from ...framework.vocabulary import names
 from .program import Row
 from .relaxation import MOST_POOLS, Kind, Relaxation
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
 
+    from ...framework.definitions.arrays import Ints
     from ...framework.index.affinity import AffinityTerm
-    from ...framework.vocabulary.arrays import Ints
     from ...models.kubernetes.label_selectors import CompiledSelector
 
 

@@ -8,7 +8,7 @@ from ...framework.build import build_cluster
 from ...framework.cycle.budget_ledger import Ledger
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.runtime import framework_for
-from ...framework.measures.weights import placed_weight
+from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATION, VERIFIABLE_RELAXATIONS

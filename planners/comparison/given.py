@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...encoders.build import build_problem
 from ...framework.build import build_cluster
-from ...framework.measures.group_rules import broken_groups, faults_of_groups
+from ...framework.planning.measures.group_rules import broken_groups, faults_of_groups
 from ...framework.rules.supported import require_supported
 from ...framework.state.moves import Bind, Deallocate, Leave, Move, pods_leaving
 from ...framework.state.state import State

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...framework.build import build_cluster
-from ...framework.measures.group_rules import broken_groups
+from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.rules.movable import WITH_NODE, movable
 from ...instances.placements import observed_placements
 from ...models.eviction_limits import EvictionLimits

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.build import build_cluster
-from ...framework.measures.fragmentation import fragmentation
-from ...framework.runs.free_nodes import free_nodes
+from ...framework.planning.free_nodes import free_nodes
+from ...framework.planning.measures.fragmentation import fragmentation
 from ...framework.state.state import State
 from ...solver.api import solve_both
 from ...solver.deadline import Deadline
@@ -17,7 +17,7 @@ from ..disruption.rebalance.round import MoveWishes
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...framework.runs.free_nodes import FreeNodes
+    from ...framework.planning.free_nodes import FreeNodes
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
     from ...solver.options import SolveOptions

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
-from ...framework.vocabulary import names
+from ...framework.definitions import names
 from ...models.kubernetes.meta import Condition
 from ...models.memory import collect_young
 from ...simulation.agenda import LATE

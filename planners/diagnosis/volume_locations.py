@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...framework.index.missing import condition
+from ...framework.index.shortfalls import condition
 from ...framework.volumes.zones import zones_of
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.definitions import names
 from ...framework.index.ports import conflict
 from ...framework.rules.affinity_groups import term_groups, term_matcher
-from ...framework.vocabulary import names
 from ...models.kubernetes.node import HOSTNAME
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.vocabulary.arrays import Bools
+    from ...framework.definitions.arrays import Bools
 
 
 def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools, Bools]]:

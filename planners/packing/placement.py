@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from numpy.typing import ArrayLike
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ...solver.bounds.safe_bounds import Floats
     from ...solver.kernel.search_state import SearchArrays
 

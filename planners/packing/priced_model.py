@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ...solver.arrays.costs import Cost
     from ...solver.arrays.counters import DomainCounter
     from ...solver.arrays.model import ArrayModel

@@ -15,7 +15,7 @@ from ...solver.work import MOVE, charge
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ...solver.bounds.safe_bounds import Floats
     from ...solver.deadline import Deadline
     from .placement import Placement

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from ...framework.index.missing import readable
+from ...framework.index.shortfalls import readable
 from ...framework.rules.groups import group_of
 from ...framework.state.state import State
 from ...models.kubernetes.node import ZONE

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any, Final
 
-from ...framework.index.missing import selected
-from ...framework.measures.skew import domain_counts
+from ...framework.index.shortfalls import selected
+from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.budgets import budgets
 from ...framework.rules.spread import SpreadConstraint, constraints_of, group_key
 from ..domains import natural, topology

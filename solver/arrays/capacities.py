@@ -17,19 +17,19 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...encoders.volume_binding import open_claims
-from ...framework.vocabulary import names
+from ...framework.definitions import names
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
-from ...framework.volumes.offers import Wish, offers_of
 from ...framework.volumes.provisioning import provisioning
+from ...framework.volumes.unbound_volumes import Wish, offers_of
 from ...models.checkpoints import checked
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
-    from ...encoders.dra.problem import DeviceProblem
+    from ...encoders.device_problem import DeviceProblem
     from ...encoders.problem import PodClass, Problem
+    from ...framework.definitions.arrays import Ints
     from ...framework.dra.claims import Want
-    from ...framework.vocabulary.arrays import Ints
 
 
 @dataclass(frozen=True)

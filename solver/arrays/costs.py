@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ...encoders.eviction import breakable
 from ...encoders.quota_rows import quota_rows
-from ...framework.measures.weights import weights_of
+from ...framework.planning.measures.weights import weights_of
 from ...models import tiers
 from ...models.checkpoints import checked
 from ..plans.trivial_bounds import trivial_bound

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...encoders.topology_spread import spread_groups
+from ...framework.definitions import names
 from ...framework.index.ports import HostPort, conflict
 from ...framework.rules.affinity import (
     matches_all,
@@ -24,7 +25,6 @@ from ...framework.rules.affinity import (
     required_anti_affinity,
 )
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
-from ...framework.vocabulary import names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from ...encoders.problem import Matching, PodClass, Problem, VictimClass
+    from ...framework.definitions.arrays import Ints
     from ...framework.index.affinity import AffinityTerm
     from ...framework.rules.spread import SpreadConstraint
-    from ...framework.vocabulary.arrays import Ints
 
 CLUSTER_KEY, NODE_KEY = range(2)
 """The topology keys with one domain, and with a domain for each node."""

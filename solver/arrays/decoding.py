@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
-    from ...framework.vocabulary.arrays import Bools, Ints
     from ..ordering.deferring import Attempt
     from ..plans.outcome import Outcome
     from .model import ArrayModel

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.measures.composite_rules import joint_domains, nodes_in_domains
 from ...framework.rules.composites import above, leaves_of, tree_of
 from ...framework.rules.groups import groups
+from ...framework.workload.composite_rules import joint_domains, nodes_in_domains
 from .counters import CLUSTER_KEY, DomainCounter, Rule
 
 if TYPE_CHECKING:
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Bools
     from ...framework.rules.groups import Group
-    from ...framework.vocabulary.arrays import Bools
     from .counters import TopologyKeys
 
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
-from ...framework.vocabulary import names
 from ...models.checkpoints import checked
 from .capacities import capacities_of
 from .counters import DomainCounter, TopologyKeys, build_counters
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...encoders.problem import Problem
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from .costs import Costs
 
 OUT: Final = -1

@@ -13,20 +13,20 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...framework.definitions import names
 from ...framework.dra.allocation import Allocation, Pick, write
 from ...framework.dra.capacity import capacities
-from ...framework.vocabulary import names
 from ...models.checkpoints import checked
 from .capacities import capacities_of, device_requests
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping
 
-    from ...encoders.dra.problem import DeviceKind, DeviceProblem
+    from ...encoders.device_problem import DeviceKind, DeviceProblem
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Ints
     from ...framework.dra.claims import Want
     from ...framework.dra.devices import Device
-    from ...framework.vocabulary.arrays import Ints
 
 # A pod's cards are the bits of one integer, and amounts must be exact as floats.
 _MAX_CARDS: Final = 32

@@ -15,7 +15,7 @@ from .. import work
 from .interrupts import run_interruptibly
 
 if TYPE_CHECKING:
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..options import SolveOptions
 
 SolverFactory = Callable[[float], cp_model.CpSolver]

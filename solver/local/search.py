@@ -18,7 +18,7 @@ from .walk import Solution, TierItems, Walk
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...framework.vocabulary.arrays import Bools
+    from ...framework.definitions.arrays import Bools
     from ..arrays.model import ArrayModel
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix

@@ -19,7 +19,7 @@ from ..kernel.tables import Lists, group_by, lists_of, ranges
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.costs import Cost
     from ..arrays.counters import DomainCounter
     from ..arrays.model import ArrayModel

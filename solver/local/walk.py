@@ -16,7 +16,7 @@ from .state import copy_state
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
     from ..deadline import Deadline
     from ..kernel.compiler import Kernel

@@ -1,7 +1,7 @@
 """Turn a solution's device counts into an allocation for each claim.
 
 Devices of a kind are interchangeable, as are pods of a class with equal private claims, so any distribution
-of the counted devices satisfies every pod (`encoders.dra.problem.may_merge`).
+of the counted devices satisfies every pod (`encoders.device_problem.may_merge`).
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ...encoders.devices.choice import Choice, Taken
+    from ...encoders.device_problem import DeviceProblem
+    from ...encoders.devices.assignment import Choice, Taken
     from ...encoders.devices.variables import DeviceVariables
-    from ...encoders.dra.problem import DeviceProblem
     from ...encoders.problem import Problem
     from ...framework.dra.devices import Device
 

@@ -16,7 +16,7 @@ from ..backends.lp import LinearProgram
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..arrays.model import ArrayModel
 
 # Amounts are rounded down to a grid of this many steps, and values to integers on this scale.

@@ -9,7 +9,7 @@ import numpy as np
 from ..kernel.tables import group_by, ranges
 
 if TYPE_CHECKING:
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..kernel.tables import FloatVector
     from .program import Program
 

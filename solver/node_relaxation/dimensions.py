@@ -15,7 +15,7 @@ from ...models.checkpoints import checked
 from .cards import card_dimensions
 
 if TYPE_CHECKING:
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
 
 # Regions times nodes times pairs of dimensions, beyond which every demand is kept.

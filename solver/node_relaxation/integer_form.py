@@ -19,7 +19,7 @@ from .tier_program import TierProgram
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from .program import Program
 
 # Pairs of a pending variable and a node type beyond which CP-SAT cannot close a gap in useful time.

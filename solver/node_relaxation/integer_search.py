@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..arrays.model import ArrayModel, Assignment
     from ..backends.cpsat import SolverFactory
     from ..deadline import Deadline

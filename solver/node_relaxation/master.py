@@ -31,7 +31,7 @@ from .tier_program import TierProgram
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix, FloatVector, Lists
     from .program import Program

@@ -34,7 +34,7 @@ from .rules import Ceiling, by_domain, ceilings, possible_nodes
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.costs import Cost
     from ..arrays.gangs import Gang
     from ..arrays.model import ArrayModel

@@ -20,7 +20,7 @@ from ..deadline import Deadline
 from .integer_form import Row, new_model, solve_with_lp
 
 if TYPE_CHECKING:
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..backends.cpsat import SolverFactory
     from .integer_form import IntegerForm
 

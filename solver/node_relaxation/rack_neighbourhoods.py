@@ -12,7 +12,7 @@ from .integer_form import new_model, solve_with_lp
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.vocabulary.arrays import Ints
+    from ...framework.definitions.arrays import Ints
     from ..backends.cpsat import SolverFactory
     from ..deadline import Deadline
     from .integer_form import IntegerForm

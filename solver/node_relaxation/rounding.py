@@ -11,7 +11,7 @@ from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import OUT, Assignment
 
 if TYPE_CHECKING:
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
     from ..deadline import Deadline
     from .columns import Columns

@@ -17,7 +17,7 @@ from ..arrays.counters import DomainCounter, Rule
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
 
 

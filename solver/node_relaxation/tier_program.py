@@ -11,7 +11,7 @@ from ..kernel.tables import Lists, group_by, ranges
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.vocabulary.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ..kernel.tables import FloatMatrix, FloatVector
     from .program import Program
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.cycle.kinds import kind_of
-from ...framework.measures.group_rules import broken_groups, partly_evicted
-from ...framework.runs.packing import choose_node, first
+from ...framework.cycle.equivalent_pods import kind_of
+from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
+from ...framework.planning.packing import choose_node, first
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ..model.device_solution import hand_out
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Ints
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
     from ...framework.state.state import State
-    from ...framework.vocabulary.arrays import Ints
     from ..deadline import Deadline
     from ..model.solution import Solution
     from ..plans.outcome import Outcome

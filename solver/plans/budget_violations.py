@@ -2,8 +2,8 @@
 
 Victims outside the violating set must fit every budget. A guarded victim may be in the set only if its node
 has a legal preemptor of at least the guard's priority. Each member costs one violation at its level; a
-guarded one counts at its guard's level, as both a violation and an eviction (`framework.rules.belonging`).
-The set with the lexicographically smallest cost is chosen.
+guarded one counts at its guard's level, as both a violation and an eviction
+(`framework.rules.victim_levels`). The set with the lexicographically smallest cost is chosen.
 """
 
 from __future__ import annotations

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal
 
 from ...framework.dra.index import claim_keys
-from ...framework.measures.group_rules import placements_of
-from ...framework.measures.skew import domain_counts
+from ...framework.planning.measures.group_rules import placements_of
+from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.composites import Composite
 from ...framework.rules.spread import fallen_back_constraints
 from ...framework.runs.diagnosis import Diagnosis, diagnose

@@ -11,16 +11,19 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ...framework.dra.ranks import first_available_ranks
-from ...framework.measures.group_preferences import desired_count_shortfall, preferred_topology_excess
-from ...framework.measures.preferences import PREFERENCE_VALUES
-from ...framework.measures.skew import excess
-from ...framework.measures.weights import placed_weight
-from ...framework.rules.belonging import belonging_level, victim_priorities
+from ...framework.planning.measures.group_preferences import (
+    desired_count_shortfall,
+    preferred_topology_excess,
+)
+from ...framework.planning.measures.preferences import PREFERENCE_VALUES
+from ...framework.planning.measures.skew import excess
+from ...framework.planning.measures.weights import placed_weight
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import groups
 from ...framework.rules.spread import fallen_back_constraints
+from ...framework.rules.victim_levels import belonging_level, victim_priorities
 from ...framework.state.moves import Mark
 from ...framework.state.state import State
 from ...models import tiers

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 from ...framework.dra.index import claim_keys, device_index
 from ...framework.rules.eviction_budgets import covering
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
+from ...framework.volumes.pod_volumes import uses_of
 from ...framework.volumes.storage import storage_of
-from ...framework.volumes.uses import uses_of
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.plan import asked
 from ...models.plan_objects import PlanObjects, Reservation, TouchedClaim, TouchedPod, TouchedVolumeClaim

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
-from ...framework.measures.group_rules import faults_of_groups, placements_of
+from ...framework.planning.measures.group_rules import faults_of_groups, placements_of
 from ...framework.rules.composites import Composite
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving

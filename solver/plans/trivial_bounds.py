@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ...framework.measures.preferences import most_points
-from ...framework.measures.weights import placed_weight
+from ...framework.planning.measures.preferences import most_points
+from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 
 if TYPE_CHECKING:

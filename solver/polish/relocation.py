@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
+from ...framework.definitions import names
+from ...framework.definitions.status import Status
 from ...framework.dra.ranks import first_available_ranks
-from ...framework.measures.group_rules import nodes_for_member
-from ...framework.measures.soft_constraints import has_soft_constraints
+from ...framework.planning.measures.group_rules import nodes_for_member
+from ...framework.planning.measures.soft_constraints import has_soft_constraints
 from ...framework.rules.affinity_groups import groups_about
 from ...framework.rules.composites import above
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import group_of
 from ...framework.rules.spread import fallen_back_constraints
 from ...framework.state.moves import Bind
-from ...framework.vocabulary import names
-from ...framework.vocabulary.status import Status
 from ..plans.apply import apply_moves, fits
 from ..plans.objective import end_state
 from ..plans.preemptors import serves
@@ -32,8 +32,8 @@ from .candidate import refused
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.allocation import Allocation
-    from ...framework.vocabulary.arrays import Bools, Ints
     from ..deadline import Deadline
     from .candidate import Candidate
 

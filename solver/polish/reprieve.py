@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
 from ...framework.cycle.runtime import framework_for
+from ...framework.definitions import names
 from ...framework.dra.extended import requested
 from ...framework.plugins.node_resources_fit import wanted_room
 from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Deallocate
 from ...framework.state.state import NO_ALLOCATIONS, State
-from ...framework.vocabulary import names
 from ..deadline import NEVER
 from ..ordering.assignment import Assignment
 from ..ordering.sequencer import Sequencer

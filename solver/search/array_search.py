@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
-    from ...framework.vocabulary.arrays import Bools
     from ..local.walk import Solution
     from ..options import SolveOptions
     from .incumbent import Incumbent

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...encoders.problem import Problem
+    from ...framework.definitions.arrays import Ints
     from ...framework.state.state import State
-    from ...framework.vocabulary.arrays import Ints
     from ..deadline import Deadline
     from ..ordering.decoding import Completed
     from ..plans.outcome import Outcome

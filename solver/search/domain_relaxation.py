@@ -16,7 +16,7 @@ import numpy as np
 
 from ...encoders.domains.master import DomainMaster, domain_masters
 from ...encoders.pod_groups import classes_of
-from ...framework.measures.group_rules import broken_groups
+from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.rules.groups import groups
 from ...models import tiers
 from ..backends import cpsat

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 
-from ...framework.measures.weights import placed_weight
+from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 from ...models.errors import InternalError
 from ...models.plan import MethodStats

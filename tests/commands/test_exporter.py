@@ -19,7 +19,7 @@ from support.builders.core import cluster
 import kubestow
 from kubestow.cli import main
 from kubestow.framework.build import build_cluster
-from kubestow.framework.runs.free_nodes import FreeNodes, free_nodes
+from kubestow.framework.planning.free_nodes import FreeNodes, free_nodes
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError

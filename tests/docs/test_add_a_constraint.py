@@ -19,11 +19,11 @@ from support.runners.filters import Look
 from kubestow.encoders import ENCODERS, encode
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER
+from kubestow.framework.definitions.registry import PluginEntry
 from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
 from kubestow.framework.runs.explain import explain
-from kubestow.framework.vocabulary.default_plugins import FILTER, PLUGINS, PRE_FILTER
-from kubestow.framework.vocabulary.registry import PluginEntry
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.component import Component
 from kubestow.solver.ordering.components import Relations

@@ -5,6 +5,8 @@ import re
 from support.docs.plugin_table import PAGE, current
 from support.paths import ROOT
 
+from kubestow.framework.definitions.default_plugins import PLUGINS as ENTRIES
+from kubestow.framework.definitions.default_plugins import spelled
 from kubestow.framework.plugins import (
     dynamic_resources,
     inter_pod_affinity,
@@ -15,8 +17,6 @@ from kubestow.framework.plugins import (
     node_unschedulable,
     pod_topology_spread,
 )
-from kubestow.framework.vocabulary.default_plugins import PLUGINS as ENTRIES
-from kubestow.framework.vocabulary.default_plugins import spelled
 
 TEXT = PAGE.read_text(encoding="utf-8")
 PLUGINS, _, SWITCHED_OFF = TEXT.partition("\n## Switched off\n")

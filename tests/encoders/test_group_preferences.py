@@ -12,7 +12,10 @@ from support.oracle.feasibility import admits
 from support.oracle.group_valuation import desired_shortfall, is_broken, preferred_excess
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.group_preferences import desired_count_shortfall, preferred_topology_excess
+from kubestow.framework.planning.measures.group_preferences import (
+    desired_count_shortfall,
+    preferred_topology_excess,
+)
 from kubestow.framework.state.state import State
 from kubestow.models import tiers
 

@@ -8,7 +8,7 @@ from support.builders.core import cluster, group, node, pod, workload
 from support.oracle.feasibility import admits
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.group_rules import faults_of_groups
+from kubestow.framework.planning.measures.group_rules import faults_of_groups
 from kubestow.framework.rules.eviction_units import preemptor_nodes
 from kubestow.models.snapshot import Snapshot
 

@@ -9,8 +9,8 @@ from support.docs.import_graph import graph, room_of
 import kubestow.encoders
 import kubestow.encoders.preferences
 from kubestow.encoders import ENCODERS, PREFERENCES
+from kubestow.framework.definitions import names
 from kubestow.framework.plugins import FACTORIES, FilterPlugin, StaticFilter
-from kubestow.framework.vocabulary import names
 from kubestow.models.tiers import PREFERENCES as NAMES_OF_PREFERENCES
 
 #: Modules of encoders/ that are no family: what families stand on.

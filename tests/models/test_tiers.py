@@ -7,7 +7,7 @@ from support.generators.guards import tiny_guards
 from support.generators.rounds import tiny
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.preferences import PREFERENCE_VALUES
+from kubestow.framework.planning.measures.preferences import PREFERENCE_VALUES
 from kubestow.models.tiers import FREE_NODES, MOVED_MEMORY, MOVES, PRICE, sense_of
 from kubestow.solver.plans.objective import valuate
 from kubestow.solver.plans.outcome import Outcome

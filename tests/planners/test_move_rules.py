@@ -21,7 +21,7 @@ from support.builders.what_if import budget, node, pod, workload
 
 import kubestow
 from kubestow.encoders.build import build_problem
-from kubestow.framework.runs.packing import first
+from kubestow.framework.planning.packing import first
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round

@@ -16,7 +16,7 @@ from support.runners.decomposition import APART, WHOLE, parts_of, solved
 from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.group_rules import partly_evicted
+from kubestow.framework.planning.measures.group_rules import partly_evicted
 from kubestow.framework.rules.composites import composites
 from kubestow.framework.rules.groups import groups
 from kubestow.models.kubernetes.kube_version import KubeVersion

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ...cycle.cycle import Cycle, find_node, run_post_filter
 from ...cycle.runtime import framework_for
-from ...vocabulary.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
+from ...definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..placement import Placement, PodGroupInfo
 
 if TYPE_CHECKING:

@@ -1,7 +1,7 @@
 """One cycle of a group: generate and try all placements, then bind in the best or preempt.
 
-Equivalent members are counted (`alike`), and only the placement whose per-member outcomes matter is simulated
-in full.
+Equivalent members are counted (`equivalent_members`), and only the placement whose per-member outcomes matter
+is simulated in full.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingPlacementAlgorithm, podGroupCycle).
 """
@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...vocabulary.status import Code, Status
+from ...definitions.status import Code, Status
 from ..placement import Placement, PodGroupInfo
 from ..variants import Candidate
-from .alike import Alike
 from .attempt import Answer, Attempt, Count, Verdict, attempt, take_off
+from .equivalent_members import Alike
+from .messages import WAITING, unavailable
 from .outcome import Result, TriedCycle
 from .preemption import make_room
-from .texts import WAITING, unavailable
 
 if TYPE_CHECKING:
     from ...cycle.budget_ledger import Ledger

@@ -16,8 +16,8 @@ from ...state.state import NO_ALLOCATIONS
 from ..outcome import GroupCycle, Member
 from ..variants import Candidate
 from .attempt import Answer, Attempt, Tried, cleared_by, take_off, walk
+from .messages import NOT_PERMITTED, UNSCHEDULABLE
 from .preemption import Room
-from .texts import NOT_PERMITTED, UNSCHEDULABLE
 from .variant import V1_36
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from ....framework.runs.packing import first
+from ....framework.planning.packing import first
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import free_nodes
@@ -21,9 +21,9 @@ from .round import BoughtRound
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
     from .round import Ask

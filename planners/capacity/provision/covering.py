@@ -12,7 +12,7 @@ from ....models.kubernetes.node import HOSTNAME
 from .sums import amounts
 
 if TYPE_CHECKING:
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from .order import Floats, Limits
     from .sample import Sample
     from .trial import Counts

@@ -18,7 +18,7 @@ from ...packing.priced_model import base_model
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from ....solver.kernel.compiler import Kernel
     from .covering import Covering
     from .order import Floats

@@ -15,7 +15,7 @@ from ....models.inputs.purchases import money
 if TYPE_CHECKING:
     import numpy.typing as npt
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from ....models.inputs.purchases import Catalogue
     from .trial import Counts
 

@@ -12,7 +12,7 @@ from ....framework.rules.spread import hard_constraints
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
 
 _MOST_POOLS: Final = 48
 

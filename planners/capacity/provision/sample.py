@@ -17,7 +17,7 @@ from ...packing.exclusion import exclusive_classes
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from .trial import Counts, Market
 
 

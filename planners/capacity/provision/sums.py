@@ -23,8 +23,8 @@ from ortools.sat.python import cp_model
 
 from ....encoders.linear import add_at_most
 from ....encoders.terms import Goal, Terms
+from ....framework.definitions import names
 from ....framework.rules.groups import group_of
-from ....framework.vocabulary import names
 from ....models import tiers
 from ....solver.arrays.capacities import capacities_of
 from ....solver.backends.lexicographic import LexicographicResult, solve_lexicographic
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
     from ....encoders.problem import PodClass, Problem
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from .order import Limits
     from .sample import Sample
     from .trial import Counts, Market

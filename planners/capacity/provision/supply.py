@@ -15,7 +15,7 @@ from ...packing.priced_model import NODES, NodeChoice, PricedModel
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ...packing.priced_model import Limit
     from .order import Limits
     from .sample import Sample

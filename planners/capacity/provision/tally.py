@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....encoders.topology_spread import spread_groups
+from ....framework.definitions import names
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.rules.spread import hard_constraints
 from ....framework.runs.quota_causes import over_quota
-from ....framework.vocabulary import names
 from ....models.kubernetes.node import HOSTNAME
 from ...packing.exclusion import conflicts
 from .order import Option, decreasing
@@ -27,7 +27,7 @@ from .sums import amounts
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from .order import Limits, Placed
     from .sample import Sample
     from .trial import Counts, Market

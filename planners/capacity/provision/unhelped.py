@@ -17,7 +17,7 @@ from ....models.results.provision import OfferRefusal
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....framework.vocabulary.arrays import Bools
+    from ....framework.definitions.arrays import Bools
     from .sample import Sample
     from .trial import Counts, Market, Trial
 

@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ....framework.definitions import names
 from ....framework.dra.capacity import capacities
 from ....framework.state.state import State
-from ....framework.vocabulary import names
 from ....framework.volumes.claims import ANY_NODE, claims_of
-from ....framework.volumes.offers import offers_of
 from ....framework.volumes.provisioning import provisioning
+from ....framework.volumes.unbound_volumes import offers_of
 from ..dimensions import Dimension, device_selections, dimensions
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.dra.state import ClaimState
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Bools
-    from ....framework.volumes.offers import Wish
+    from ....framework.volumes.unbound_volumes import Wish
     from ..dimensions import DeviceSelection
 
 # Shares above 1/2, 1/3 and 1/4 of a device are also counted in whole units of the smallest such share.

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.definitions import names
 from ....framework.rules.affinity import matches_existing, matches_incoming, required_anti_affinity
 from ....framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
-from ....framework.vocabulary import names
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
     from numpy.typing import NDArray
 
+    from ....framework.definitions.arrays import Ints
     from ....framework.index.affinity import AffinityTerm
     from ....framework.index.cluster import Cluster
     from ....framework.rules.spread import SpreadConstraint
-    from ....framework.vocabulary.arrays import Ints
     from .model import NodeModel
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....encoders.eviction import breakable
-from ....framework.measures.weights import weights_of
+from ....framework.planning.measures.weights import weights_of
 from ....models.certificate import NODE_RELAXATION, Case, Certificate
 from .ceilings import constraint_name
 from .verifier import MAX_DECIMALS

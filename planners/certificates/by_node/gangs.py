@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.measures.composite_rules import joint_domains
 from ....framework.rules.groups import group_of, groups
+from ....framework.workload.composite_rules import joint_domains
 from ..verifier import InvalidCertificate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from .model import NodeModel
     from .placements import Placements
 

@@ -17,7 +17,7 @@ from .simplex import dimension_weights
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
 
 _BITS: Final = 30
 # How many states successive searches keep. One that drops none is exact; the others raise the best profit.

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.measures.weights import weights_of
+from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.eviction_units import units
 from ..verifier import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
@@ -23,7 +23,7 @@ from .knapsack import Items, Knapsack
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from .ceilings import Ceiling
     from .model import Eviction, NodeModel
     from .placements import Placements

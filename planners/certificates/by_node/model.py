@@ -8,21 +8,21 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
-from ....framework.measures.weights import weights_of
-from ....framework.rules.belonging import belonging_level
+from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.eviction_limits import spared
 from ....framework.rules.eviction_units import preemptor_nodes, units
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
+from ....framework.rules.victim_levels import belonging_level
 from ....models import tiers
 from .capacities import node_dimensions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Bools
     from ....models.kubernetes.label_selectors import CompiledSelector
 
 Eviction = tuple[str, ...]

@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ....framework.measures.composite_rules import joint_domains
+from ....framework.definitions import names
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.rules.groups import groups
 from ....framework.rules.spread import hard_constraints, nodes_with_keys
-from ....framework.vocabulary import names
+from ....framework.workload.composite_rules import joint_domains
 from .knapsack import Rules
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....framework.vocabulary.arrays import Ints
+    from ....framework.definitions.arrays import Ints
     from .ceilings import Ceiling
     from .model import NodeModel
 

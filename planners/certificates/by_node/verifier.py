@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.measures.weights import weights_of
+from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.groups import groups
 from ..verifier import InvalidCertificate, certifiable, cost_of
 from .ceilings import ceilings_of

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ....framework.dra.capacity import taken
-from ....framework.dra.checker_sums import can_give
+from ....framework.dra.checker_capacity import can_give
 from .model import MOST_CHOICES, TooLarge
 
 if TYPE_CHECKING:

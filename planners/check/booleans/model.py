@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 from ortools.sat.python import cp_model
 
 from ....framework.cycle.runtime import framework_for
+from ....framework.definitions import names
 from ....framework.rules.eviction_limits import spared
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.state import State
-from ....framework.vocabulary import names
 from ....models.kubernetes.volumes import InTreeSources
 
 if TYPE_CHECKING:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.index.charges import charges_on, is_charged
+from ....framework.definitions import names
+from ....framework.index.quota_charges import charges_on, is_charged
 from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import preemptor_nodes, units
 from ....framework.rules.groups import OFF_KEY, Group, groups
-from ....framework.vocabulary import names
 from ....solver.plans.preemptors import serves
 
 if TYPE_CHECKING:

@@ -13,23 +13,23 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
-from ....framework.index.missing import condition
+from ....framework.definitions import names
+from ....framework.index.shortfalls import condition
 from ....framework.rules.composites import gang_of
 from ....framework.rules.groups import group_of
 from ....framework.runs.quota_causes import quota_causes
-from ....framework.vocabulary import names
+from ....framework.volumes.pod_volumes import uses_of
 from ....framework.volumes.storage import storage_of
-from ....framework.volumes.uses import uses_of
 from ..volume_locations import is_in_location, location_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
     from ....framework.plugins.base import FilterPlugin
     from ....framework.plugins.node_resources_fit import Wanted
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from ....models.kubernetes.label_selectors import NodeSelectorTerm
     from ....models.kubernetes.storage import PersistentVolume
     from ....models.pending import CauseKind

@@ -16,7 +16,7 @@ import numpy as np
 
 from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
-from ....framework.index.missing import readable
+from ....framework.index.shortfalls import readable
 from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ..why.reasons.base import on_specs

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from ....framework.definitions import names
 from ....framework.dra.extended import requested
 from ....framework.index.affinity import parse_term
-from ....framework.index.missing import amount
 from ....framework.index.ports import ANY_ADDRESS, HostPort, conflict
+from ....framework.index.shortfalls import amount
 from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.preemptor_priority import min_preemptor_priority
-from ....framework.vocabulary import names
 from ....framework.volumes.claims import claims_of
 from ....models.kubernetes.label_selectors import requirement
 from .counting_pods import keeps_distance, lacks_company, spread_bounds
@@ -26,8 +26,8 @@ from .counting_pods import keeps_distance, lacks_company, spread_bounds
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Bools, Ints
     from .reasons import Reason, Subject
 
 EVERYWHERE = ("schedulingGate", "schedulerName")

@@ -25,9 +25,9 @@ from ....framework.rules.spread import constraints_of, eligible_nodes, hard_cons
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.affinity import AffinityTerm
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Bools, Ints
     from .reasons import Reason, Subject
 
 

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ....framework.dra.extended import requested
-from ....framework.index.missing import amount
+from ....framework.index.shortfalls import amount
 from .counting import rejected, staying
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
+    from ....framework.definitions.arrays import Ints
     from ....framework.rules.groups import Group
-    from ....framework.vocabulary.arrays import Ints
     from .counting import Staying
     from .reasons import Reason, Subject
 

@@ -15,22 +15,22 @@ from ....framework.cycle.budget_ledger import Ledger
 from ....framework.cycle.cycle import schedule_one
 from ....framework.cycle.preemption import dry_run
 from ....framework.cycle.runtime import framework_for
+from ....framework.definitions.status import Code, Status
 from ....framework.rules.eviction_limits import spared
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.moves import Bind, Leave, Mark
 from ....framework.state.state import State
-from ....framework.vocabulary.status import Code, Status
 from ....solver.plans.nominations import derive_nominations
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.dra.allocation import Allocation
     from ....framework.index.cluster import Cluster
     from ....framework.rules.groups import Group
     from ....framework.state.moves import Move
-    from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.plans.outcome import Outcome
 
 _CLASSES: Final = 12

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.moves.placement import Choose, place_replacements
+from ....framework.planning.moves.placement import Choose, place_replacements
 from ....framework.state.moves import Bind, Leave, Mark
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from .moving import Moving
 
 

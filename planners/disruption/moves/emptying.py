@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.moves.placement import place_replacements
+from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
 from .batches import Batches, leave
 from .obstacles import lack_of_places, lack_of_room

@@ -17,7 +17,7 @@ import numpy as np
 
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
-from ....framework.moves.placement import place_replacements
+from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
 from .batches import leave
 from .placing import by_scores, relocating

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.build import build_cluster
-from ....framework.moves.drain_spread import DrainSpread
-from ....framework.moves.rules import MoveRules
+from ....framework.planning.moves.drain_spread import DrainSpread
+from ....framework.planning.moves.rules import MoveRules
 from ....framework.rules.movable import Movable, movable, quota_limits, restart_sets, whole_units
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
@@ -20,8 +20,8 @@ from ....models.progress import ProgressListener, unwatched
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Bools
     from ....models.moves import MoveOptions
     from ....models.snapshot import Snapshot
 

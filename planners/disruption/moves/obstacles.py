@@ -25,9 +25,9 @@ from .budget_remedies import remedies
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools, Ints
     from .moving import Moving
 
 _PLACES: Final = "pods"

@@ -8,16 +8,16 @@ import numpy as np
 
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
-from ....framework.runs.packing import choose_node, first_by_name
+from ....framework.planning.packing import choose_node, first_by_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
-    from ....framework.moves.placement import Choose
-    from ....framework.runs.packing import NodeChoice
+    from ....framework.planning.moves.placement import Choose
+    from ....framework.planning.packing import NodeChoice
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools, Ints
 
 
 def by_scores(state: State, pod: int, nodes: Ints) -> int:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.index import claim_keys
-from ....framework.measures.group_rules import faults_of_groups
+from ....framework.planning.measures.group_rules import faults_of_groups
 from ....framework.rules.movable import WORDS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State

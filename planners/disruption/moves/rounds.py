@@ -11,7 +11,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, cast
 
-from ....framework.vocabulary import names
+from ....framework.definitions import names
 from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.leaving import without_pods
 from ....models.lifecycle.node_factory import cordoned

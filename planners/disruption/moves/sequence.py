@@ -20,9 +20,9 @@ from .batches import Batches, leave
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change, Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from .moving import Moving
 
 _EFFORT: Final = 2_000

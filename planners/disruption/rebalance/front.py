@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
-from ....framework.runs.packing import tightest
+from ....framework.planning.packing import tightest
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched

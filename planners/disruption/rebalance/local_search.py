@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.moves.placement import place_replacements
-from ....framework.runs.packing import choose_node, tightest
+from ....framework.planning.moves.placement import place_replacements
+from ....framework.planning.packing import choose_node, tightest
 from ....solver.arrays.capacities import capacities_of
 from ....solver.arrays.model import OUT
 from ...packing.placement import Placement
@@ -17,9 +17,9 @@ from .starts import try_moving
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.deadline import Deadline
     from .sums import MoveSums
 

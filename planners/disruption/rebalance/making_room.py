@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.moves.placement import place_replacements
+from ....framework.planning.moves.placement import place_replacements
+from ....framework.planning.packing import choose_node, tightest
 from ....framework.rules.groups import group_of
-from ....framework.runs.packing import choose_node, tightest
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.plans.apply import apply_moves, fits
 from .starts import emptied
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ....encoders.problem import PodClass, Problem
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools, Ints
     from ....solver.deadline import Deadline
 
 #: The number of nodes tried for one pod, smallest shortfall first.

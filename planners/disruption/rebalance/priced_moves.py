@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....encoders.problem import Problem
-    from ....framework.vocabulary.arrays import Bools
+    from ....framework.definitions.arrays import Bools
     from ....solver.arrays.model import Assignment
     from ....solver.deadline import Deadline
     from .state import MoveState

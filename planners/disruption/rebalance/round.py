@@ -27,8 +27,8 @@ from ..moves.moving import Moving, moving_in
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ....framework.definitions.arrays import Ints
     from ....framework.index.cluster import Cluster
-    from ....framework.vocabulary.arrays import Ints
     from ....models.kubernetes.node import Node
     from ....models.results.rebalance import MoveGoal
     from ....models.snapshot import Snapshot

@@ -11,7 +11,7 @@ import numpy as np
 
 from ....encoders.moves import leavers_of
 from ....encoders.skew_repair import skews_of
-from ....framework.runs.packing import tightest
+from ....framework.planning.packing import tightest
 from ....framework.state.moves import Bind
 from ....models import tiers
 from ....solver.search.scheduler import Method
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
     from ....encoders.problem import Problem
     from ....encoders.skew_repair import Skew
+    from ....framework.definitions.arrays import Ints
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Ints
     from ....solver.deadline import Deadline
     from .state import MoveState
 

@@ -12,8 +12,8 @@ import numpy as np
 
 from ....encoders.moves import leavers_of
 from ....encoders.topology_spread import spread_groups
+from ....framework.definitions import names
 from ....framework.rules.spread import hard_constraints
-from ....framework.vocabulary import names
 from ....models.kubernetes.node import HOSTNAME
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ....encoders.problem import PodClass, Problem
     from ....encoders.topology_spread import SpreadGroup
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
 
 
 def spread_floors(problem: Problem, certain: Bools) -> dict[int, list[tuple[Bools, int]]]:

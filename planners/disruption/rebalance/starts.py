@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.dra.index import device_index
-from ....framework.moves.placement import place_replacements
-from ....framework.runs.packing import choose_node, first
+from ....framework.planning.moves.placement import place_replacements
+from ....framework.planning.packing import choose_node, first
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.deadline import NEVER
 from .value import free_nodes
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from ....encoders.problem import Problem
-    from ....framework.runs.packing import NodeChoice
+    from ....framework.definitions.arrays import Bools
+    from ....framework.planning.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from ....solver.deadline import Deadline
 
 

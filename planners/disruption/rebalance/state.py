@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ....framework.measures.preferences import most_points
+from ....framework.planning.measures.preferences import most_points
 from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import contained

@@ -25,8 +25,8 @@ from ortools.sat.python import cp_model
 from ....encoders.linear import add_at_most
 from ....encoders.moves import leavers_of, waiting
 from ....encoders.terms import Goal, Terms
+from ....framework.definitions import names
 from ....framework.rules.spread import hard_constraints
-from ....framework.vocabulary import names
 from ....models import tiers
 from ....models.kubernetes.node import HOSTNAME
 from ....solver.arrays.capacities import capacities_of
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ....encoders.problem import PodClass, Problem
-    from ....framework.vocabulary.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ....solver.deadline import Deadline
 
 #: The most node sets that confine classes: the set of all nodes, then those with the most pods.

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.dra.ranks import first_available_ranks
-from ....framework.measures.group_preferences import desired_count_shortfall
-from ....framework.measures.group_rules import faults_of_groups
-from ....framework.measures.preferences import PREFERENCE_VALUES
-from ....framework.measures.skew import excess, total_excess
+from ....framework.planning.measures.group_preferences import desired_count_shortfall
+from ....framework.planning.measures.group_rules import faults_of_groups
+from ....framework.planning.measures.preferences import PREFERENCE_VALUES
+from ....framework.planning.measures.skew import excess, total_excess
 from ....framework.rules.spread import fallen_back_constraints
 from ....models import tiers
 from ....solver.plans.objective import ObjectiveVector, TierValue
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....encoders.mobility import Mobility
+    from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
     from ....framework.state.state import State
-    from ....framework.vocabulary.arrays import Bools
     from ....solver.plans.outcome import Outcome
 
 

@@ -14,8 +14,8 @@ from support.builders.devices import (
     user,
 )
 
+from kubestow.encoders import device_problem
 from kubestow.encoders.build import build_problem
-from kubestow.encoders.dra import problem as device_problem
 from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.assignment import Assignment

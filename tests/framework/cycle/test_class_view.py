@@ -10,15 +10,15 @@ from support.generators.rounds import Size, generate
 from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle import loads
+from kubestow.framework.cycle import load_cache as loads
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.class_view import ClassViews
 from kubestow.framework.cycle.cycle import apply, complete, find_node, schedule_one
-from kubestow.framework.cycle.loads import Loads
+from kubestow.framework.cycle.load_cache import Loads
 from kubestow.framework.cycle.runtime import Framework, framework_for
+from kubestow.framework.definitions.status import Status
 from kubestow.framework.state.dirty_nodes import NEVER, DirtyNodes
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.status import Status
 from kubestow.instances.manifests import load_snapshot
 
 SAMPLE = DATA / "conformance"

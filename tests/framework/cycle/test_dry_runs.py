@@ -18,9 +18,9 @@ from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import DryRuns
 from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.definitions.message import fit_error
+from kubestow.framework.definitions.status import Code
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.message import fit_error
-from kubestow.framework.vocabulary.status import Code
 from kubestow.instances.manifests import load_snapshot
 
 SAMPLE = DATA / "conformance"

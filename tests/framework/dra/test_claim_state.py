@@ -158,7 +158,7 @@ def test_a_cluster_without_devices_has_no_claims(objects):
 
 def test_an_answer_is_asked_for_once_as_long_as_its_pools_stay_as_they_are(monkeypatch):
     """20 pods of one kind: the allocator is asked again only where a pod took something."""
-    from kubestow.framework.dra import answers
+    from kubestow.framework.dra import allocation_cache as answers
 
     asked = []
     original = answers.allocate

@@ -29,13 +29,13 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.definitions.status import Code
 from kubestow.framework.dra.allocation import Allocation, Result, write
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.devices import DeviceId
 from kubestow.framework.dra.index import device_index
 from kubestow.framework.dra.search import Manner, allocate
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.status import Code
 from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 ON_A = NodeSelector.model_validate(

@@ -5,10 +5,10 @@ import json
 import pytest
 from support.paths import DATA
 
+from kubestow.framework.definitions.releases import RELEASES
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, registrations
 from kubestow.framework.hints.verdicts import judge
-from kubestow.framework.vocabulary.releases import RELEASES
 from kubestow.instances.parsing.files import read_files
 from kubestow.instances.recordings import read_cases
 from kubestow.models.kubernetes.config import ARGUMENTS, PluginArgs

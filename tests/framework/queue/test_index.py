@@ -6,15 +6,15 @@ from hypothesis import strategies as st
 from support.builders.changes import Queue, built, with_uid
 from support.builders.core import node, pod
 
+from kubestow.framework.definitions.profile import profiles_of
+from kubestow.framework.definitions.releases import RELEASES
 from kubestow.framework.events.changes import Occurrence, occurrences
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, HintMap
-from kubestow.framework.queue.counts import QueueCounts
+from kubestow.framework.queue.metrics import QueueCounts
 from kubestow.framework.queue.queued_pod import QueuedPod
 from kubestow.framework.queue.requeue import Judge
 from kubestow.framework.queue.unschedulable import UnschedulablePods
-from kubestow.framework.vocabulary.profile import profiles_of
-from kubestow.framework.vocabulary.releases import RELEASES
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import DEFAULT_KUBE_VERSION
 

@@ -2,7 +2,7 @@ import pytest
 from support.builders.core import budget, group, node, pod, workload
 from support.runners.groups import CURRENT, Grouped, profile, rack
 
-from kubestow.framework.vocabulary import names
+from kubestow.framework.definitions import names
 
 FORMS = pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 

@@ -14,9 +14,8 @@ from support.builders.devices import (
 from support.runners.groups import CURRENT, Grouped, rack
 
 from kubestow.framework.workload.bin_packing import PlacementBinPacking
-from kubestow.framework.workload.devices import free_devices
 from kubestow.framework.workload.pod_count import PlacementPodCountScorer
-from kubestow.framework.workload.prefilter import Room
+from kubestow.framework.workload.prefilter import Room, free_devices
 from kubestow.framework.workload.scores import NodeResourcesFitOfPlacement, PodGroupPodsCount
 from kubestow.models.kubernetes.config import CPU_AND_MEMORY
 

@@ -5,7 +5,7 @@ from support.builders.core import group, node, pod, workload
 from support.builders.devices import claim, device_class, gpu, slice_on, user
 from support.runners.groups import CURRENT, Grouped, profile, rack
 
-from kubestow.framework.vocabulary import names
+from kubestow.framework.definitions import names
 from kubestow.framework.workload.proposal import Proposal
 from kubestow.framework.workload.v1_36.variant import V1_36
 from kubestow.framework.workload.v1_37 import V1_37

@@ -23,12 +23,12 @@ from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
-from kubestow.framework.workload.choice import variant_for
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import opening
-from kubestow.framework.workload.v1_36.alike import Alike
 from kubestow.framework.workload.v1_36.attempt import attempt, take_off
+from kubestow.framework.workload.v1_36.equivalent_members import Alike
+from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 

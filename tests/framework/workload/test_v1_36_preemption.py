@@ -10,12 +10,12 @@ from support.runners.groups import Grouped
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.rules.groups import groups
-from kubestow.framework.workload.choice import variant_for
 from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import opening
-from kubestow.framework.workload.v1_36.alike import Alike
 from kubestow.framework.workload.v1_36.attempt import attempt, is_steady, take_off, takes_group
-from kubestow.framework.workload.v1_36.eviction_units import breaking, units_of
+from kubestow.framework.workload.v1_36.equivalent_members import Alike
+from kubestow.framework.workload.v1_36.preemption import breaking, units_of
+from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.solver.api import solve_greedy
 
 PODWISE = "TopologyAwareWorkloadScheduling=false,WorkloadAwarePreemption=false"

@@ -10,10 +10,10 @@ from support.runners.groups import CURRENT, Grouped, profile, rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger
-from kubestow.framework.measures.group_rules import faults_of_groups
+from kubestow.framework.definitions import names
+from kubestow.framework.definitions.status import SUCCESS, Code, Status
+from kubestow.framework.planning.measures.group_rules import faults_of_groups
 from kubestow.framework.runs.greedy import run_to_quiescence
-from kubestow.framework.vocabulary import names
-from kubestow.framework.vocabulary.status import SUCCESS, Code, Status
 from kubestow.framework.workload.attempt import attempt
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.interfaces import PlacementGenerator, PlacementScorer, PlacementState

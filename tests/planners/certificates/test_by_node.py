@@ -21,7 +21,7 @@ from support.sweeps import few_or_all
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.weights import weights_of
+from kubestow.framework.planning.measures.weights import weights_of
 from kubestow.framework.rules.eviction_units import units
 from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.supported import require_supported

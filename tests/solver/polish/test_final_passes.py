@@ -5,7 +5,7 @@ from support.assertions.plans import solve_and_replay
 from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.measures.soft_constraints import unmet_soft_constraints
+from kubestow.framework.planning.measures.soft_constraints import unmet_soft_constraints
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.deferring import attempt

@@ -12,7 +12,7 @@ The driver is `DRIVER` and class `gpu` takes all of its devices, unless told oth
 attributes are the driver's.
 """
 
-from kubestow.framework.vocabulary.status import Code
+from kubestow.framework.definitions.status import Code
 from kubestow.models.kubernetes.resource_api import (
     DeviceClass,
     DeviceTaintRule,

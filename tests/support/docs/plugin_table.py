@@ -11,10 +11,10 @@ import sys
 from pathlib import Path
 
 from kubestow.framework.cycle import cycle, preemption
+from kubestow.framework.definitions import names
+from kubestow.framework.definitions.default_plugins import PLUGINS
 from kubestow.framework.index import queue_order
 from kubestow.framework.plugins import FACTORIES, scheduling_gates
-from kubestow.framework.vocabulary import names
-from kubestow.framework.vocabulary.default_plugins import PLUGINS
 from support.docs.marked_page import command, replaced
 from support.paths import ROOT
 

@@ -5,9 +5,9 @@ To update them:
     PYTHONPATH=tests python -m support.docs.release_tables --write
 """
 
-from kubestow.framework.vocabulary.default_plugins import PLUGINS
-from kubestow.framework.vocabulary.releases import PROPOSED_GATES, RELEASES
-from kubestow.framework.vocabulary.workload_cycles import WorkloadCycle
+from kubestow.framework.definitions.default_plugins import PLUGINS
+from kubestow.framework.definitions.releases import PROPOSED_GATES, RELEASES
+from kubestow.framework.definitions.workload_cycles import WorkloadCycle
 from kubestow.models.kubernetes.features import KNOWN_GATES
 from support.docs.marked_page import command, replaced
 from support.paths import ROOT

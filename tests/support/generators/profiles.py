@@ -9,7 +9,7 @@ with is left out: something sorts and binds.
 from dataclasses import replace
 from random import Random
 
-from kubestow.framework.vocabulary.default_plugins import PLUGINS as ENTRIES
+from kubestow.framework.definitions.default_plugins import PLUGINS as ENTRIES
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.features import KNOWN_GATES, FeatureGates
 from support.generators.devices import tiny_devices, tiny_mixed

@@ -8,7 +8,7 @@ taken, in order.
 
 from itertools import combinations_with_replacement, product
 
-from kubestow.framework.dra import checker_sums
+from kubestow.framework.dra import checker_capacity as checker_sums
 from kubestow.framework.dra.allocation import reread
 from kubestow.framework.dra.capacity import capacities, taken
 from kubestow.framework.dra.checker import Checker, NewAllocation

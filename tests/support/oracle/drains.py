@@ -6,7 +6,7 @@ before. From each moment everything that may happen next is tried, and each mome
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.measures.group_rules import nodes_for_member
+from kubestow.framework.planning.measures.group_rules import nodes_for_member
 from kubestow.framework.rules.movable import movable
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.recreated import with_replacements

@@ -15,7 +15,7 @@ written a second time on the framework's state and filters alone.
 from dataclasses import dataclass
 
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.measures.group_rules import faults_of_groups, nodes_for_member
+from kubestow.framework.planning.measures.group_rules import faults_of_groups, nodes_for_member
 from kubestow.framework.rules.eviction_budgets import charged
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.daemons import is_daemon, is_mirror

@@ -11,9 +11,9 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import Ledger
 from kubestow.framework.cycle.cycle import schedule_one
 from kubestow.framework.cycle.runtime import framework_for
+from kubestow.framework.definitions.status import Code
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.state.state import State
-from kubestow.framework.vocabulary.status import Code
 from support.builders import core as builders
 
 _SHORT = {Code.UNSCHEDULABLE: "U", Code.UNRESOLVABLE: "UAU"}

@@ -8,10 +8,10 @@ from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
-from kubestow.framework.workload.choice import variant_for
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import opening
+from kubestow.framework.workload.variant_selection import variant_for
 from support.builders.core import cluster, node
 from support.runners.moves import in_words
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from .....framework.definitions import names
 from .....framework.dra.pod_claims import ClaimProblem, PodClaims
-from .....framework.vocabulary import names
 from .....models.kubernetes.resource_api import DeviceToleration
 from .base import Reason, filters, on_specs
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from .....framework.index.missing import condition
+from .....framework.definitions import names
+from .....framework.index.shortfalls import condition
 from .....framework.index.taints import HARD_EFFECTS, tolerates
-from .....framework.vocabulary import names
 from .....models.kubernetes.label_selectors import requirement
 from .....models.kubernetes.node import Taint
 from .....models.kubernetes.pod import Toleration

@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from .....framework.definitions import names
 from .....framework.index.affinity import parse_term
-from .....framework.index.missing import selected
+from .....framework.index.shortfalls import selected
 from .....framework.rules.spread import constraints_of, hard_constraints
-from .....framework.vocabulary import names
 from .....models.kubernetes.pod import TopologySpreadConstraint
 from .base import Reason, filters, listed, on_pods, on_specs
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from .....framework.index.charges import charges_by_nodes, is_charged
+from .....framework.index.quota_charges import charges_by_nodes, is_charged
 from .....framework.rules.queue_preemption import may_evict
 from .....framework.state.state import State
 from .....models.kubernetes.queueing import ALL_PRIORITIES, UNQUEUED

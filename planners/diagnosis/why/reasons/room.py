@@ -7,10 +7,10 @@ from fractions import Fraction
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from .....framework.index.missing import amount, readable
+from .....framework.definitions import names
 from .....framework.index.ports import ANY_ADDRESS
+from .....framework.index.shortfalls import amount, readable
 from .....framework.plugins.node_resources_fit import wanted_room
-from .....framework.vocabulary import names
 from .base import Reason, filters, on_specs
 
 if TYPE_CHECKING:

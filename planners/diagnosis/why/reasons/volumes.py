@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from .....framework.vocabulary import names
+from .....framework.definitions import names
 from .....framework.volumes.storage import is_bound
 from .....framework.volumes.zones import LABELS
 from ...volume_locations import location_of

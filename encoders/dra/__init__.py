@@ -1,1 +1,0 @@
-"""Preprocessing of devices and claims: device kinds, and the candidates of each claim."""

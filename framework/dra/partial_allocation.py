@@ -1,0 +1,263 @@
+"""The partial allocation of one search, on top of other claims' usage, with undo.
+
+An exclusive device belongs to one claim; `adminAccess` ignores other claims but not its own. A shared device
+is available while total consumption is within each capacity. Every choice consumes counters, a shared device
+only once.
+
+Some releases leak counters (`losses`): a device that passes the counter check but fails a taint or constraint
+keeps them for the rest of the search. The trial reproduces this.
+
+Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters).
+
+An attribute may have several values (KEP-5491): devices match if all share a value, and are distinct if no
+two do.
+
+Source: k8s.io/dynamic-resource-allocation/structured (matchAttributeConstraint). `distinctAttribute` has the
+meaning that the API documents: all values differ pairwise.
+"""
+
+from collections.abc import Hashable, Sequence
+from fractions import Fraction
+from typing import NamedTuple, Protocol
+
+from .allocation import Pick
+from .capacity import Amounts, capacities
+from .claims import ClaimSpec, Constraint, Want
+from .counters import Counters
+from .devices import Attribute, Device, elements
+from .taints import tolerated
+
+
+class Tally:
+    """The chosen devices' values for one constraint: each device's, or their intersection so far."""
+
+    __slots__ = ("_constraint", "_values")
+
+    def __init__(self, constraint: Constraint) -> None:
+        self._constraint = constraint
+        self._values: list[frozenset[Attribute]] = []
+
+    def covers(self, want: Want) -> bool:
+        """Whether the devices of a want count."""
+        return self._constraint.covers(want)
+
+    def add(self, device: Device) -> bool:
+        """Add a device if the constraint allows it; return whether it was added."""
+        found = elements(device.attributes.get(self._constraint.attribute))
+        if self._constraint.distinct:
+            allowed = bool(found) and all(found.isdisjoint(values) for values in self._values)
+        else:
+            found = found.intersection(*self._values[-1:])
+            allowed = bool(found)
+        if allowed:
+            self._values.append(found)
+        return allowed
+
+    def pop(self) -> None:
+        """Take the last device out."""
+        self._values.pop()
+
+
+class Tallies:
+    """All constraints of a claim."""
+
+    __slots__ = ("_all",)
+
+    def __init__(self, spec: ClaimSpec) -> None:
+        self._all = [Tally(constraint) for constraint in spec.constraints]
+
+    def add(self, want: Want, device: Device) -> bool:
+        """Add a device to every constraint that covers its want, or to none if any rejects it."""
+        added: list[Tally] = []
+        for tally in self._all:
+            if not tally.covers(want):
+                continue
+            if not tally.add(device):
+                for earlier in added:
+                    earlier.pop()
+                return False
+            added.append(tally)
+        return True
+
+    def pop(self, want: Want) -> None:
+        """Take the last device of a want out."""
+        for tally in self._all:
+            if tally.covers(want):
+                tally.pop()
+
+
+class Usage(Protocol):
+    """The devices and capacity that other claims hold."""
+
+    def in_use(self, identity: int) -> bool:
+        """Whether a device belongs to another claim alone."""
+
+    def held(self, identity: int) -> bool:
+        """Whether any claim holds a device, alone or with others."""
+
+    def consumed(self, identity: int) -> Amounts:
+        """Return the other claims' consumption of a shared device's capacities."""
+
+
+class ConstraintError(Exception):
+    """A device that must be chosen, and that a constraint does not allow."""
+
+
+class _Chosen(NamedTuple):
+    pick: Pick
+    counted: bool
+
+
+class Trial:
+    """A partial allocation that supports backtracking.
+
+    Attributes
+    ----------
+    picks : list of list of Pick
+        By claim.
+    losses : int
+        How often counters were lost.
+    """
+
+    def __init__(
+        self, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, *, loses: bool = False
+    ) -> None:
+        self._usage = usage
+        self._loses = loses
+        self.losses = 0
+        self._counters = counters
+        self._tallies = [Tallies(spec) for spec in specs]
+        self._chosen: list[list[_Chosen]] = [[] for _ in specs]
+        # By device identity: the claims that hold an exclusive device, and the consumption of a shared one.
+        self._claims: dict[int, list[int]] = {}
+        self._taken: dict[int, list[Amounts]] = {}
+        # By counter: the amount this search consumes, and the amount other claims leave free.
+        self._counted: dict[int, Fraction] = {}
+        self._free: dict[int, Fraction] = {}
+        wants = [want for spec in specs for request in spec.requests for want in request.wants]
+        self._selections = list(
+            {w.selection.number: w.selection for w in wants if w.selection is not None}.values()
+        )
+        self._asking = [want for want in wants if want.asked]
+        self._attributes = sorted({item.attribute for spec in specs for item in spec.constraints})
+        self._kinds: dict[int, Hashable] = {}
+
+    @property
+    def picks(self) -> list[list[Pick]]:
+        """The chosen devices, by claim."""
+        return [[chosen.pick for chosen in claim] for claim in self._chosen]
+
+    def size(self, c: int) -> int:
+        """Return how many devices claim c has."""
+        return len(self._chosen[c])
+
+    def available(self, c: int, want: Want, device: Device) -> bool:
+        """Whether no other claim holds the device exclusively."""
+        claims = self._claims.get(device.identity, ())
+        if want.admin:
+            return c not in claims
+        return not claims and not self._usage.in_use(device.identity)
+
+    def has_room(self, want: Want, device: Device) -> bool:
+        """Whether the device has the capacities that a want requests, with enough of each left."""
+        if not device.shared and not want.asked:
+            return True
+        amounts = want.taken(device)
+        if amounts is None or not device.shared:
+            return amounts is not None
+        used = (self._usage.consumed(device.identity), *self._taken.get(device.identity, ()))
+        if not any(used):
+            return True
+        return all(
+            sum((other.get(name, Fraction(0)) for other in used), amounts[name]) <= capacity.value
+            for name, capacity in capacities(device.spec, device.id.driver).items()
+        )
+
+    def choose(self, c: int, want: Want, device: Device, *, must: bool) -> bool:
+        """Choose a device for claim c if every rule allows it; return whether it was chosen.
+
+        Raises
+        ------
+        ConstraintError
+            If only a constraint of the claim is in the way, and the device must be chosen.
+        """
+        if device.barred or not self.available(c, want, device) or not self.has_room(want, device):
+            return False
+        counted = bool(device.counters) and not (device.shared and self._is_held(device.identity))
+        if counted and not self._counters_suffice(device):
+            return False
+        if device.taints and not tolerated(device.taints, want.tolerations):
+            self._lose(device, counted=counted)
+            return False
+        if not self._tallies[c].add(want, device):
+            if must:
+                raise ConstraintError
+            self._lose(device, counted=counted)
+            return False
+        taken = want.taken(device) if device.shared else None
+        if taken is None:
+            self._claims.setdefault(device.identity, []).append(c)
+        else:
+            self._taken.setdefault(device.identity, []).append(taken)
+        if counted:
+            self._count(device, 1)
+        self._chosen[c].append(_Chosen(Pick(want, device, taken), counted))
+        return True
+
+    def take_back(self, c: int) -> None:
+        """Undo the last choice, which was for claim c."""
+        (want, device, taken), counted = self._chosen[c].pop()
+        self._tallies[c].pop(want)
+        if taken is None:
+            self._claims[device.identity].pop()
+        else:
+            self._taken[device.identity].pop()
+        if counted:
+            self._count(device, -1)
+
+    def kind(self, device: Device) -> Hashable:
+        """Return a key that is equal for exclusive devices that are interchangeable in this search."""
+        fixed = self._kinds.get(device.number)
+        if fixed is None:
+            fixed = self._kinds[device.number] = (
+                tuple(selection.answer(device) for selection in self._selections),
+                tuple(want.taken(device) is None for want in self._asking),
+                tuple(device.attributes.get(name) for name in self._attributes),
+                None if device.nodes is None else device.nodes.tobytes(),
+                device.shared,
+                device.counters,
+                device.barred,
+                tuple((taint.key, taint.value, taint.effect) for taint in device.taints),
+                self._usage.in_use(device.identity),
+            )
+        return fixed, tuple(self._claims.get(device.identity, ()))
+
+    def _lose(self, device: Device, *, counted: bool) -> None:
+        """Keep the counters of a rejected device consumed, in releases that do so."""
+        if counted and self._loses:
+            self._count(device, 1)
+            self.losses += 1
+
+    def _is_held(self, identity: int) -> bool:
+        return bool(self._taken.get(identity)) or self._usage.held(identity)
+
+    def _counters_suffice(self, device: Device) -> bool:
+        return all(
+            amount <= self._left(number) - self._counted.get(number, Fraction(0))
+            for number, amount in device.counters
+        )
+
+    def _left(self, number: int) -> Fraction:
+        """Return the amount of a counter that other claims leave free."""
+        left = self._free.get(number)
+        if left is None:
+            left = self._counters.values[number]
+            for identity, amount in self._counters.takers[number].items():
+                if self._usage.held(identity):
+                    left -= amount
+            self._free[number] = left
+        return left
+
+    def _count(self, device: Device, sign: int) -> None:
+        for number, amount in device.counters:
+            self._counted[number] = self._counted.get(number, Fraction(0)) + sign * amount

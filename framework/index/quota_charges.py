@@ -1,0 +1,59 @@
+"""The quota that a pod takes on each node (`models.quota_tree`)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+if TYPE_CHECKING:
+    from ...models.kubernetes.queueing import Charge
+    from ..definitions.arrays import Bools
+    from .cluster import Cluster
+
+Amounts = tuple[tuple[str, int], ...]
+"""Amounts by the name of their quota."""
+
+
+def is_charged(cluster: Cluster, i: int) -> bool:
+    """Whether placing or evicting pod i changes the usage of a quota."""
+    queueing = cluster.pods[i].pod.spec.queueing
+    return (
+        queueing is not None and bool(queueing.charges and cluster.snapshot.quotas) and not queueing.reserved
+    )
+
+
+def charges_on(cluster: Cluster, i: int, n: int) -> Amounts:
+    """Return what pod i takes on node n."""
+    queueing, labels = cluster.pods[i].pod.spec.queueing, cluster.nodes[n].metadata.labels.items()
+    amounts: Amounts = ()
+    for choice in queueing.charges if queueing else ():
+        amounts += next((c.amounts for c in choice if all(pair in labels for pair in c.node_labels)), ())
+    return amounts
+
+
+def charges_by_nodes(cluster: Cluster, i: int) -> list[tuple[Bools, Amounts]]:
+    """Return the charges of a pod that `is_charged`, each with the nodes on which it is paid."""
+    queueing = cluster.pods[i].pod.spec.queueing
+    assert queueing is not None
+    return [
+        (nodes, charge.amounts)
+        for choice in queueing.charges
+        for charge, nodes in zip(choice, _nodes_of(cluster, choice), strict=True)
+    ]
+
+
+def _nodes_of(cluster: Cluster, choice: tuple[Charge, ...]) -> list[Bools]:
+    selectors = tuple(charge.node_labels for charge in choice)
+
+    def first_matches() -> list[Bools]:
+        masks, remaining = [], np.ones(cluster.n_nodes, dtype=np.bool_)
+        for selector in selectors:
+            matches = [
+                all(pair in node.metadata.labels.items() for pair in selector) for node in cluster.nodes
+            ]
+            masks.append(remaining & np.array(matches, dtype=np.bool_))
+            remaining = remaining & ~masks[-1]
+        return masks
+
+    return cluster.memo(("charged nodes", selectors), first_matches)

@@ -1,0 +1,86 @@
+"""Count the soft constraints that the newly placed pods of a plan do not meet."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....models.plan import UnmetSoftConstraints
+from ...cycle.runtime import framework_for
+from ...definitions import names
+from ...rules.affinity import matches_incoming
+from ...rules.affinity_groups import term_matcher
+from .preferences import preferred_terms, schedule_anyway
+from .skew import domain_counts
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...definitions.arrays import Ints
+    from ...index.cluster import Cluster
+    from ...rules.spread import SpreadConstraint
+    from ...state.state import State
+
+
+def has_soft_constraints(cluster: Cluster, pod: int) -> bool:
+    """Whether a pod states a preference, or does not tolerate a PreferNoSchedule taint."""
+
+    def find() -> bool:
+        static = (
+            _raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION)
+        )
+        return bool(_own_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
+
+    return cluster.memo(("has soft constraints", cluster.pods[pod].but_claims), find)
+
+
+def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, int]) -> UnmetSoftConstraints:
+    """Count the newly placed pods that miss each kind of soft constraint in the end state."""
+    classes: dict[int, list[int]] = {}
+    for pod in placed:
+        if has_soft_constraints(cluster, pod):
+            classes.setdefault(cluster.pods[pod].but_claims, []).append(pod)
+    totals = dict.fromkeys(UnmetSoftConstraints.model_fields, 0)
+    for pods in classes.values():
+        pod, nodes = pods[0], np.array([placed[i] for i in pods])
+        affinity = _raw_scores(cluster, pod, names.NODE_AFFINITY)
+        best = affinity[framework_for(cluster, pod).static_mask(pod)].max(initial=0)
+        totals["node_affinity"] += int((affinity[nodes] < best).sum())
+        totals["taints"] += int((_raw_scores(cluster, pod, names.TAINT_TOLERATION)[nodes] > 0).sum())
+        totals["pod_affinity"] += _missed_terms(cluster, end, pod, nodes, 1)
+        totals["pod_anti_affinity"] += _missed_terms(cluster, end, pod, nodes, -1)
+        totals["topology_spread"] += _beyond_skew(cluster, end, pod, nodes)
+    return UnmetSoftConstraints(**totals)
+
+
+def _raw_scores(cluster: Cluster, pod: int, plugin: str) -> Ints:
+    return framework_for(cluster, pod).raw_score(plugin, pod, np.arange(cluster.n_nodes))
+
+
+def _own_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
+    """Return the pod's ScheduleAnyway constraints, without the scheduler's defaults."""
+    return schedule_anyway(cluster, pod) if cluster.pods[pod].pod.spec.topology_spread_constraints else ()
+
+
+def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int) -> int:
+    missed = np.zeros(len(nodes), dtype=np.bool_)
+    for term, own_sign in preferred_terms(cluster, pod):
+        if own_sign == sign and (matcher := term_matcher(cluster, term)) is not None:
+            domains = cluster.domains(term.topology_key)
+            matches = domains.to_nodes(end.tally(matcher, domains.bins))[nodes]
+            missed |= (matches > matches_incoming(cluster, term, pod)) != (sign > 0)
+    return int(missed.sum())
+
+
+def _beyond_skew(cluster: Cluster, end: State, pod: int, nodes: Ints) -> int:
+    """Count the pods above maxSkew or without the topology key, for the constraint that has most."""
+    worst = 0
+    for constraint in _own_spread(cluster, pod):
+        now = domain_counts(cluster, end, pod, constraint)
+        limit = now.minimum + constraint.max_skew
+        received = Counter(now.domain_of[nodes].tolist())
+        above = (new if d < 0 else min(new, now.counts.get(d, 0) - limit) for d, new in received.items())
+        worst = max(worst, sum(max(0, count) for count in above))
+    return worst

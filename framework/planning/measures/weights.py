@@ -1,0 +1,147 @@
+"""The weights of placed pods under `Snapshot.weight_by` (docs/objectives.md)."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ....models import tiers
+from ....models.errors import InputError, KubestowError
+from ...dra.extended import class_by_resource
+from ...dra.index import device_index
+from ...dra.pod_claims import ClaimProblem, PodClaims
+from ...rules.groups import groups
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ....models.kubernetes.resource_api import DeviceRequest
+    from ...index.cluster import Cluster
+
+MOST_WEIGHT: Final = 2**31 - 1
+_ANNOTATION: Final = "annotation:"
+
+
+class WeightedGang(NamedTuple):
+    """A gang that adds 1 to a tier if it starts, which takes at least `needed` of its pending `members`."""
+
+    tier: str
+    members: tuple[int, ...]
+    needed: int
+
+
+@dataclass(frozen=True)
+class Weights:
+    """The weights of pending pods, and the gangs that count as a whole. Both are empty by default."""
+
+    of_pod: Mapping[int, int] = field(default_factory=dict)
+    gangs: tuple[WeightedGang, ...] = ()
+
+
+def weights_of(cluster: Cluster) -> Weights:
+    """Return the weights of a round; raise KubestowError if its input does not define them."""
+    return cluster.memo("weights", lambda: _weights(cluster))
+
+
+def placed_weight(cluster: Cluster, placed: Collection[int]) -> Counter[str]:
+    """Return the value of each weight tier if these pods are placed."""
+    weights, found = weights_of(cluster), Counter[str]()
+    if weights.of_pod:
+        for i in placed:
+            found[tiers.weight(cluster.pods[i].priority)] += weights.of_pod.get(i, 0)
+        among = set(placed)
+        found.update(gang.tier for gang in weights.gangs if not among.isdisjoint(gang.members))
+    return found
+
+
+def _weights(cluster: Cluster) -> Weights:
+    by = cluster.snapshot.weight_by
+    if not by or not cluster.pending:
+        return Weights()
+    if by == "gangs":
+        return _by_gang(cluster)
+    of_pod = (
+        _by_annotation(cluster, by.removeprefix(_ANNOTATION))
+        if by.startswith(_ANNOTATION)
+        else _by_resource(cluster, by)
+    )
+    if (total := sum(of_pod.values())) > MOST_WEIGHT:
+        raise KubestowError(f"weight by {by}: the weights add up to {total}; the maximum is {MOST_WEIGHT}")
+    return Weights(of_pod)
+
+
+def _by_gang(cluster: Cluster) -> Weights:
+    of_pod, gangs = dict.fromkeys(cluster.pending, 1), []
+    for group in groups(cluster):
+        if group.min_count is not None and (members := tuple(i for i in group.pending if i in of_pod)):
+            of_pod.update(dict.fromkeys(members, 0))
+            if (needed := group.min_count - len(group.running)) > 0:
+                level = max(cluster.pods[i].priority for i in members)
+                gangs.append(WeightedGang(tiers.weight(level), members, needed))
+    return Weights(of_pod, tuple(gangs))
+
+
+def _by_resource(cluster: Cluster, name: str) -> dict[int, int]:
+    if name not in cluster.resource_index:
+        classes = [item.name for item in cluster.snapshot.device_classes]
+        if name in classes:
+            return _by_device_class(cluster, name)
+        if any(name in node.status.allocatable for node in cluster.snapshot.nodes):
+            return dict.fromkeys(cluster.pending, 0)
+        known = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
+        raise KubestowError(f"weight by {name!r}: no such resource; choose one of {known}")
+    unit = 2**20 if name in ("memory", "ephemeral-storage") or name.startswith("hugepages-") else 1
+    return {i: -(-cluster.pods[i].request[cluster.resource_index[name]] // unit) for i in cluster.pending}
+
+
+def _by_device_class(cluster: Cluster, name: str) -> dict[int, int]:
+    """Count the devices of a class that each pod requests through claims and extended resources."""
+    served = class_by_resource(cluster.snapshot.device_classes)
+    columns = [r for resource, r in cluster.resource_index.items() if served.get(resource) == name]
+    found = {i: sum(cluster.pods[i].request[r] for r in columns) for i in cluster.pending}
+    if (index := device_index(cluster)) is None:
+        return found
+    claims = PodClaims(index.claims, {g.key: g for g in cluster.snapshot.pod_groups if index.grouped})
+    users = defaultdict(list)
+    for i in cluster.pending:
+        with suppress(ClaimProblem):  # such a pod is never placed
+            for claim in claims.of(cluster.pods[i].pod):
+                users[claim.key].append(i)
+    for key, pods in users.items():
+        for request in index.claims[key].spec.devices.requests:
+            count = _device_count(request, name)
+            if count is None or (count and len(pods) > 1):
+                cause = "the number of devices is not fixed" if count is None else "several pods share them"
+                problem = f"cannot weight by {name}: {cause}; weight by {_ANNOTATION}KEY instead"
+                raise InputError(cluster.snapshot.name, f"ResourceClaim {key}", "spec.devices", problem)
+            found[pods[0]] += count
+    return found
+
+
+def _device_count(request: DeviceRequest, name: str) -> int | None:
+    """Return how many devices of a class a request takes; None if the allocation decides that."""
+    if request.exactly and request.exactly.admin_access:
+        return 0
+    counts = {
+        0 if option.device_class_name != name else None if option.allocation_mode == "All" else option.count
+        for option in ((request.exactly,) if request.exactly else request.first_available)
+    }
+    return counts.pop() if len(counts) == 1 else None
+
+
+def _by_annotation(cluster: Cluster, key: str) -> dict[int, int]:
+    if not any(key in pod.metadata.annotations for pod in cluster.snapshot.pods):
+        raise KubestowError(
+            f"weight by annotation {key!r}: no pod has it; check the key (snapshot files omit it)"
+        )
+    found = {}
+    for i in cluster.pending:
+        pod = cluster.pods[i].pod
+        text = pod.metadata.annotations.get(key, "1").strip()
+        if not (text.isascii() and text.isdigit() and len(text) <= 10):
+            problem = f"must be an integer from 0 to {MOST_WEIGHT}, not {text[:40]!r}"
+            raise InputError(cluster.snapshot.name, f"Pod {pod.key}", f"metadata.annotations[{key}]", problem)
+        found[i] = int(text)
+    return found

@@ -1,0 +1,142 @@
+"""How many more evictions PodDisruptionBudgets, Jobs and quotas allow, derived from a state alone."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....models.kubernetes.controllers import Job
+from ....models.lifecycle.jobs import retries_left
+from ....models.lifecycle.owners import Owners
+from ...rules.eviction_budgets import EvictionBudget, covering, eviction_budgets
+from .ready_replicas import ReadyReplicas
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterable, Mapping, Sequence
+
+    from ....models.lifecycle.quotas import QuotaLimit
+    from ...definitions.arrays import Ints
+    from ...index.cluster import Cluster
+    from ...state.state import State
+
+
+@dataclass(frozen=True)
+class RetryLimit:
+    """A Job's movable pods, and how many evictions it survives."""
+
+    job: str
+    pods: list[int]
+    retries: int
+
+
+class Allowances:
+    """The budgets and Job retries of the pods in `replacement`. A bound replacement counts as healthy.
+
+    Attributes
+    ----------
+    restarts : dict
+        For a pod or replacement whose group restarts as a unit, all pods and replacements of that group.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        replacement: Mapping[int, int],
+        quotas: Sequence[QuotaLimit] = (),
+        restarting: Iterable[tuple[int, ...]] = (),
+        migrating: Container[int] = (),
+    ) -> None:
+        groups = ((*pods, *(replacement[i] for i in pods)) for pods in restarting)
+        self.restarts = {i: pods for pods in groups for i in pods}
+        self.quotas = quotas
+        self.ready = ReadyReplicas(cluster, {i: new for i, new in replacement.items() if i not in migrating})
+        self._cluster = cluster
+        self.jobs: dict[str, RetryLimit] = {}
+        self.job_of: dict[int, RetryLimit] = {}
+        self.unhealthy: set[int] = set()
+        self._healthy_before: Counter[int] = Counter()
+        counted: dict[int, list[int]] = defaultdict(list)
+        owners = Owners(cluster.snapshot)
+        for old, new in replacement.items():
+            for budget in covering(cluster, old):
+                if budget.is_healthy(cluster, old):
+                    counted[budget.index].append(old)
+                    self._healthy_before[budget.index] += 1
+                else:
+                    self.unhealthy.add(old)
+            for budget in covering(cluster, new):
+                counted[budget.index].append(new)
+            pod = cluster.pods[old].pod
+            if isinstance(job := owners.of(pod), Job) and (retries := retries_left(job, pod)) is not None:
+                limit = self.jobs.setdefault(job.key, RetryLimit(job.key, [], retries))
+                limit.pods.append(old)
+                self.job_of[old] = self.job_of[new] = limit
+        self._counted = [np.array(counted[b.index], dtype=np.int64) for b in eviction_budgets(cluster)]
+
+    def refusing_budget(self, state: State, pod: int) -> EvictionBudget | None:
+        """Return the budget that refuses a pod's eviction now."""
+        for budget in covering(self._cluster, pod):
+            gained = _alive(state, self._counted[budget.index]) - self._healthy_before[budget.index]
+            if budget.refuses(self._cluster, pod, gained):
+                return budget
+        return None
+
+    def refusing_quota(self, state: State, pod: int) -> str | None:
+        """Return the quota that has no capacity left for a pod's larger replacement."""
+        for quota, growth, free in self.quotas:
+            if pod in growth:
+                evicted = (i for i in growth if i == pod or state.node_of[i] < 0 or state.terminating[i])
+                if sum(growth[i] for i in evicted) > free:
+                    return quota
+        return None
+
+    def permit(self, state: State, pod: int) -> bool:
+        """Whether a pod may be evicted now. Only the replay counts repeated evictions against a Job."""
+        limit = self.job_of.get(pod)
+        if limit and pod in limit.pods and len(limit.pods) - _alive(state, limit.pods) >= limit.retries:
+            return False
+        if self.ready.refuses(state, pod):
+            return False
+        return self.refusing_budget(state, pod) is None and self.refusing_quota(state, pod) is None
+
+    def evicted_with(self, state: State, pod: int) -> list[int]:
+        """Return a pod and the running pods that its eviction restarts."""
+        others = (i for i in self.restarts.get(pod, ()) if i != pod)
+        return [pod, *(i for i in others if state.node_of[i] >= 0 and not state.terminating[i])]
+
+    def batch(self, state: State, pods: Iterable[int]) -> list[int]:
+        """Return the pods that may be evicted together now, preferring the first, with those they restart."""
+        batch: list[int] = []
+        marked: list[int] = []
+        for pod in pods:
+            if not (
+                self.quotas
+                or pod in self.job_of
+                or pod in self.restarts
+                or self.ready.covers(pod)
+                or covering(self._cluster, pod)
+            ):
+                batch.append(pod)
+            elif not state.terminating[pod] and self._mark_all(state, unit := self.evicted_with(state, pod)):
+                batch += unit
+                marked += unit
+        for pod in marked:
+            state.unmark(pod)
+        return batch
+
+    def _mark_all(self, state: State, pods: Sequence[int]) -> bool:
+        """Mark all pods if their evictions are permitted, and otherwise none."""
+        for count, pod in enumerate(pods):
+            if not self.permit(state, pod):
+                for earlier in pods[:count]:
+                    state.unmark(earlier)
+                return False
+            state.mark(pod)
+        return True
+
+
+def _alive(state: State, pods: Ints | list[int]) -> int:
+    return int(np.count_nonzero((state.node_of[pods] >= 0) & ~state.terminating[pods]))

@@ -1,0 +1,112 @@
+"""Hard spread constraints whose meaning changes during a drain.
+
+With `nodeTaintsPolicy: Honor` a node is no domain while it is cordoned (KEP-3094), and a constraint with
+`fallbackCriteria` yields once the pod fits nowhere (KEP-3990). The filters see fixed nodes and pod statuses,
+so such a pod's hard constraints are taken away from them and checked here.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple, cast
+
+import numpy as np
+
+from ....models.kubernetes.pod import Pod, TopologySpreadConstraint
+from ....models.lifecycle.node_factory import CORDON_TAINT
+from ....models.lifecycle.owners import with_spec
+from ....models.lifecycle.pod_factory import after_failed_attempt
+from ...cycle.runtime import framework_for
+from ...definitions import names
+from ...index.fallback import criteria_held, falls_back
+from ...index.taints import first_untolerated
+from ...rules.spread import SOFT, SpreadConstraint, count_matcher, eligible_nodes, hard_constraints
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ....models.kubernetes.config import PodTopologySpreadArgs
+    from ....models.snapshot import Snapshot
+    from ...definitions.arrays import Bools
+    from ...index.cluster import Cluster
+    from ...state.state import State
+
+
+class _Constraint(NamedTuple):
+    parsed: SpreadConstraint
+    eligible: Bools
+    honours_cordon: bool
+    yields: bool
+
+
+class DrainSpread:
+    """The changing constraints of some replacements.
+
+    Attributes
+    ----------
+    strict : dict
+        The pods that have such constraints, as they are before `softened`.
+    """
+
+    def __init__(self, cluster: Cluster, pods: Iterable[int] = (), *, rolling: bool = False) -> None:
+        self.strict: dict[int, Pod] = {}
+        self._constraints: dict[int, list[_Constraint]] = {}
+        for i in (i for i in pods if hard_constraints(cluster, i)):
+            pod = after_failed_attempt(cluster.pods[i].pod)
+            args = cast("PodTopologySpreadArgs", cluster.profile(i).args(names.POD_TOPOLOGY_SPREAD))
+            held = criteria_held(pod, args, cluster.snapshot.now)
+            repelled = (
+                rolling and first_untolerated([CORDON_TAINT], pod.spec.tolerations, cluster.gates) is not None
+            )
+            found = [
+                _Constraint(
+                    c,
+                    eligible_nodes(cluster, i, c),
+                    repelled and c.taints_policy == "Honor",
+                    falls_back(c.criteria, held),
+                )
+                for c in hard_constraints(cluster, i)
+            ]
+            if any(c.honours_cordon or c.yields for c in found):
+                self.strict[i], self._constraints[i] = pod, found
+
+    def softened(self, snapshot: Snapshot) -> Snapshot:
+        """Return a snapshot in which the constraints that are checked here only score."""
+        changed = {}
+        for i, pod in self.strict.items():
+            # Any constraint of the pod's own switches the profile's defaults off.
+            key = self._constraints[i][0].parsed.topology_key
+            own = pod.spec.topology_spread_constraints or (
+                TopologySpreadConstraint(max_skew=1, topology_key=key, when_unsatisfiable=SOFT),
+            )
+            soft = tuple(c.model_copy(update={"when_unsatisfiable": SOFT}) for c in own)
+            changed[pod.key] = with_spec(pod, topology_spread_constraints=soft)
+        return replace(snapshot, pods=tuple(changed.get(pod.key, pod) for pod in snapshot.pods))
+
+    def narrow(self, state: State, pod: int, nodes: Bools, uncordoned: Bools) -> Bools:
+        """Return those of the nodes that a pod's constraints allow now."""
+        strict = relaxed = nodes & uncordoned
+        for c in self._constraints.get(pod, ()):
+            allowed = _within_skew(
+                state, c.parsed, c.eligible & uncordoned if c.honours_cordon else c.eligible
+            )
+            strict, relaxed = strict & allowed, relaxed if c.yields else relaxed & allowed
+        if np.array_equal(strict, relaxed):
+            return strict
+        return (
+            strict
+            if strict[framework_for(state.cluster, pod).bindable(state, pod, nominated=True)].any()
+            else relaxed
+        )
+
+
+def _within_skew(state: State, constraint: SpreadConstraint, eligible: Bools) -> Bools:
+    domains = state.cluster.domains(constraint.topology_key)
+    counts = np.zeros(len(domains.values) + 1, dtype=np.int64)  # the last is for nodes without the key
+    if (matcher := count_matcher(state.cluster, constraint)) is not None:
+        np.add.at(counts, domains.ids[eligible], state.counts(matcher, alive=True)[eligible])
+    existing = np.unique(domains.ids[eligible])
+    minimum = int(counts[existing].min()) if len(existing) >= constraint.min_domains else 0
+    return np.asarray(
+        domains.present & (counts[domains.ids] + constraint.self_match - minimum <= constraint.max_skew)
+    )

@@ -1,0 +1,56 @@
+"""Greedy placement of replacements, with gangs and pods that share a volume placed together."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...cycle.runtime import framework_for
+from ...definitions.arrays import Bools
+from ...state.moves import Bind
+from ...state.state import State
+
+if TYPE_CHECKING:
+    from .rules import MoveRules
+
+Choose = Callable[[State, int, Bools], int]
+"""Picks a node that passes the filters for a replacement, among the allowed nodes; -1 for none."""
+
+
+def place_replacements(
+    rules: MoveRules, state: State, homes: Mapping[int, int], choose: Choose, uncordoned: Bools | None = None
+) -> list[Bind]:
+    """Bind as many replacements as possible, each away from its node in `homes`; the state is changed."""
+    numbers = np.arange(rules.cluster.n_nodes)
+
+    def attempt(pods: Iterable[int], untried: Bools) -> list[Bind]:
+        binds: list[Bind] = []
+        for pod in pods:
+            allowed = rules.nodes(state, pod, uncordoned) & (numbers != homes[pod])
+            if (node := choose(state, pod, allowed if binds else allowed & untried)) >= 0:
+                state.place(pod, node, framework_for(rules.cluster, pod).reserve(state, pod, node))
+                binds.append(Bind(pod, node))
+        return binds
+
+    def together(pods: list[int]) -> list[Bind]:
+        """Try one domain after another; if none takes all pods, settle for the first with a quorum."""
+        untried, partial = numbers >= 0, None
+        while binds := attempt(pods, untried):
+            if not rules.below_quorum(state, (bind.pod for bind in binds)):
+                if len(binds) == len(pods):
+                    return binds
+                partial = untried if partial is None else partial
+            for bind in reversed(binds):
+                state.take_back(bind.pod)
+            domains = rules.domains_of(binds[0].pod)
+            untried = untried & (domains != domains[binds[0].node])
+        return [] if partial is None else attempt(pods, partial)
+
+    cohorts: dict[int, list[int]] = defaultdict(list)
+    for pod in homes:
+        cohorts[rules.cohort.get(pod, pod)].append(pod)
+    with rules.reserving(state):
+        return [bind for pods in cohorts.values() for bind in together(pods)]

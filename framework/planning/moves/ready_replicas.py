@@ -1,0 +1,145 @@
+"""Workloads that moves can leave without a ready replica, with or without a PodDisruptionBudget."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from ....models.kubernetes.budgets import is_healthy
+from ....models.kubernetes.workload_kinds import KindTable
+from ...rules.eviction_budgets import covering
+from ...state.moves import Bind, Mark
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from ....models.kubernetes.pod import Pod
+    from ...index.cluster import Cluster
+    from ...state.state import State
+
+T = TypeVar("T")
+
+_KINDS: Final = KindTable()
+
+# Kinds with a ReplicaSet per revision, and the pod label that ends its name. Rollout is Argo's.
+_REVISION_LABELS: Final = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}
+
+# Workloads that are tried one by one if no order keeps all of them ready.
+_MAX_RETRIES: Final = 8
+
+
+def service_of(pod: Pod) -> str:
+    """Name a pod's workload as `Kind namespace/name`; empty for a Job's pod or one without a controller."""
+    owner = pod.metadata.controller
+    if owner is None or owner.kind == "Job":
+        return ""
+    if (unit := _KINDS.unit_of(pod)) and unit[0].units:
+        return f"{unit[0].kind} {unit[1]}"
+    for kind, label in _REVISION_LABELS.items() if owner.kind == "ReplicaSet" else ():
+        if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
+            return f"{kind} {pod.namespace}/{owner.name.removesuffix(suffix)}"
+    return f"{owner.kind} {pod.namespace}/{owner.name}"
+
+
+def _guarded(cluster: Cluster, ready: Mapping[str, list[int]]) -> list[str]:
+    """Return the workloads whose ready pods have a budget that needs one and covers nothing else."""
+    covered: dict[int, set[str]] = defaultdict(set)
+    for i in cluster.bound if ready else ():
+        for budget in covering(cluster, i):
+            covered[budget.index].add(service_of(cluster.pods[i].pod))
+
+    def is_guarded(i: int) -> bool:
+        return any(
+            b.source.status.desired_healthy and len(covered[b.index]) == 1 for b in covering(cluster, i)
+        )
+
+    return [workload for workload, pods in ready.items() if all(map(is_guarded, pods))]
+
+
+class ReadyReplicas:
+    """The workloads whose ready pods are all movable. A ready pod's replacement is ready once it is bound.
+
+    An unready pod may stay so, and so may its replacement. Neither prevents an outage, unless the workload's
+    own PodDisruptionBudget holds back the eviction of its last ready pod until one of them is ready.
+
+    Attributes
+    ----------
+    unready : list of int
+        The unready pods of workloads that have a movable pod.
+    kept : frozenset of str
+        The workloads whose last ready replica may not be evicted; empty outside `with_fewest_outages`.
+    """
+
+    def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
+        ready: dict[str, list[int]] = defaultdict(list)
+        unready: dict[str, list[int]] = defaultdict(list)
+        for info in (cluster.pods[i] for i in cluster.bound if replacement):
+            if (workload := service_of(info.pod)) and not info.terminating:
+                healthy = is_healthy(info.pod, {}, cluster.snapshot.now)
+                (ready if healthy else unready)[workload].append(info.index)
+        self.unready = [
+            i
+            for key, pods in unready.items()
+            if any(p in replacement for p in (*pods, *ready.get(key, ())))
+            for i in pods
+        ]
+        for workload in _guarded(cluster, {key: ready[key] for key in unready if key in ready}):
+            del ready[workload]
+        self._ready = {key: pods for key, pods in ready.items() if all(i in replacement for i in pods)}
+        self._members = {key: [*pods, *(replacement[i] for i in pods)] for key, pods in self._ready.items()}
+        self._workload = {i: key for key, pods in self._members.items() for i in pods}
+        self.kept: frozenset[str] = frozenset()
+
+    def covers(self, pod: int) -> bool:
+        """Whether a pod is a ready replica of a kept workload."""
+        return self._workload.get(pod) in self.kept
+
+    def refuses(self, state: State, pod: int) -> bool:
+        """Whether a pod is the last ready replica of a kept workload."""
+        return self.covers(pod) and not any(
+            i != pod and state.node_of[i] >= 0 and not state.terminating[i]
+            for i in self._members[self._workload[pod]]
+        )
+
+    def outages(self, changes: Iterable[object]) -> frozenset[str]:
+        """Return the workloads that have no ready replica at some step."""
+        counts = {key: len(pods) for key, pods in self._ready.items()}
+        outages = set()
+        for change in changes:
+            if isinstance(change, Mark | Bind) and (workload := self._workload.get(change.pod)):
+                counts[workload] += 1 if isinstance(change, Bind) else -1
+                if not counts[workload]:
+                    outages.add(workload)
+        return frozenset(outages)
+
+    def with_fewest_outages(
+        self, order: Sequence[T], reorder: Callable[[], Sequence[T] | None]
+    ) -> Sequence[T]:
+        """Improve an order so that workloads with several ready replicas keep one.
+
+        `reorder` searches again, with evictions limited by `kept`, and returns None if it finds no order. All
+        workloads are kept if possible, and otherwise as many as can be added one by one.
+        """
+        replicated = frozenset(key for key, pods in self._ready.items() if len(pods) > 1)
+
+        def attempt(kept: frozenset[str]) -> Sequence[T] | None:
+            self.kept = kept
+            try:
+                result = reorder()
+            finally:
+                self.kept = frozenset()
+            return None if result is None or kept & self.outages(result) else result
+
+        down = self.outages(order) & replicated
+        if not down:
+            return order
+        if (better := attempt(replicated)) is not None:
+            return better
+        # Exempting a single workload is the common case, however many others there are.
+        for workload in sorted(down)[:_MAX_RETRIES] if len(down) > 1 else ():
+            if (better := attempt(replicated - {workload})) is not None:
+                return better
+        for workload in sorted(down)[:_MAX_RETRIES] if len(down) > 2 else ():
+            if workload in down and (better := attempt(replicated - down | {workload})) is not None:
+                order, down = better, self.outages(better) & replicated
+        return order

@@ -1,0 +1,149 @@
+"""The rules for a replacement pod beyond the scheduler's filters (docs/model.md, "Moves")."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...cycle.runtime import framework_for
+from ...rules.composites import above
+from ...rules.groups import Group, group_of, groups
+from ...rules.shared_volumes import merged_sets, volume_sharers
+from ...workload.composite_rules import nodes_in_domains, stands
+from .allowances import Allowances
+from .drain_spread import DrainSpread
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ....models.lifecycle.quotas import QuotaLimit
+    from ...definitions.arrays import Bools, Ints
+    from ...index.cluster import Cluster
+    from ...state.state import State
+
+
+class MoveRules:
+    """The rules for one cluster with replacements.
+
+    Attributes
+    ----------
+    replacement : mapping
+        Running pod to the pod that replaces it.
+    sharers, wholes : list of tuple
+        Running pods that move together: to one node for a volume's sake, or as a group evicted whole.
+    cohort : dict
+        Replacement to a number that it shares with the pods of its gang and its volumes.
+    migrating : frozenset of int
+        Pods that run until they are replaced, and their replacements. They never wait for a node.
+    nominees : dict
+        Pending pod to the node on which capacity is reserved for it.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        replacement: Mapping[int, int],
+        wholes: Iterable[tuple[int, ...]] = (),
+        spread: DrainSpread | None = None,
+        quotas: Sequence[QuotaLimit] = (),
+        restarting: Iterable[tuple[int, ...]] = (),
+        migrating: Iterable[int] = (),
+    ) -> None:
+        self.cluster, self.replacement = cluster, replacement
+        self.migrating = frozenset(i for old in migrating for i in (old, replacement[old]))
+        self.allowances = Allowances(cluster, replacement, quotas, restarting, self.migrating)
+        self.spread = spread or DrainSpread(cluster)
+        self.sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
+        self.wholes = [pods for pods in wholes if pods[0] in replacement]
+        shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.sharers]
+        self._same_node = {i: pods for pods in shared for i in pods}
+        self._after = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
+        trees = ((group, *above(cluster, group))[-1].members for group in groups(cluster))
+        self.cohort = {i: pods[0] for pods in merged_sets((*shared, *trees)) for i in pods}
+        self.nominees = {
+            info.index: cluster.node_index[name]
+            for info in cluster.pods
+            if info.initial_node < 0
+            and not info.terminating
+            and (name := info.pod.status.nominated_node_name or "") in cluster.node_index
+        }
+        self._nominated_nodes = frozenset(self.nominees.values())
+
+    def groups_of(self, pod: int) -> tuple[Group, ...]:
+        """Return a pod's group and the groups above it."""
+        group = group_of(self.cluster, pod)
+        return () if group is None else (group, *above(self.cluster, group))
+
+    def may_return(self, pod: int) -> bool:
+        """Whether a replacement may return to its node: for other devices, or because its group restarts."""
+        return pod in self.allowances.restarts or bool(self.cluster.pods[pod].pod.spec.resource_claims)
+
+    def domains_of(self, pod: int) -> Ints:
+        """Number the nodes so that those on which a pod commits its cohort to the same domain are equal."""
+        keys = [key for group in self.groups_of(pod) for key in group.topology_keys]
+        if pod in self._same_node or (not keys and self.cluster.pods[pod].pod.spec.resource_claims):
+            return np.arange(self.cluster.n_nodes)
+        finest = max(
+            (self.cluster.domains(key) for key in keys), key=lambda each: len(each.values), default=None
+        )
+        return (
+            np.zeros(self.cluster.n_nodes, dtype=np.int64) if finest is None else finest.ids.astype(np.int64)
+        )
+
+    def nodes(self, state: State, pod: int, uncordoned: Bools | None = None) -> Bools:
+        """Return where a replacement's group, shared volumes and changing spread constraints allow it."""
+        mask = np.ones(self.cluster.n_nodes, dtype=np.bool_)
+        for _, allowed in self._ties(state, pod):
+            mask &= allowed
+        return mask if uncordoned is None else self.spread.narrow(state, pod, mask, uncordoned)
+
+    def _ties(self, state: State, pod: int) -> Iterator[tuple[str, Bools]]:
+        for group in self.groups_of(pod):
+            ready = group.waits is None and not (state.node_of[self._after.get(pod, [])] >= 0).any()
+            yield (
+                "its pod group's constraints reject it",
+                nodes_in_domains(self.cluster, state, group) & ready,
+            )
+        for node in {int(state.node_of[i]) for i in self._same_node.get(pod, ())} - {-1}:
+            yield "its ReadWriteOnce volume cannot be attached", np.arange(self.cluster.n_nodes) == node
+
+    def refusal(self, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> str:
+        """Return why a replacement that passes the filters may not be bound to a node; empty if it may."""
+        for reason, allowed in self._ties(state, pod):
+            if not allowed[node]:
+                return reason
+        if pod in self.spread.strict:
+            with self.reserving(state):
+                if not self.nodes(state, pod, uncordoned)[node]:
+                    return "it breaks a topology spread constraint"
+        if node in self._nominated_nodes:
+            with self.reserving(state):
+                if node not in framework_for(self.cluster, pod).bindable(state, pod, nominated=True):
+                    return "capacity is reserved for a nominated pod"
+        return ""
+
+    @contextmanager
+    def reserving(self, state: State) -> Iterator[None]:
+        """Nominate the nominees that are still pending, for the duration of a block."""
+        pending = [i for i in self.nominees if state.node_of[i] < 0 and i not in state.nominated]
+        for i in pending:
+            state.nominate(i, self.nominees[i])
+        try:
+            yield
+        finally:
+            for i in pending:
+                state.withdraw(i)
+
+    def below_quorum(self, state: State, pods: Iterable[int]) -> frozenset[int]:
+        """Return the placed replacements whose gang is incomplete.
+
+        A gang is bound in one step, so nothing may be evicted until there are none.
+        """
+        return frozenset(
+            pod
+            for pod in pods
+            for group in self.groups_of(pod)
+            if not stands(group, {i: n for i in group.members if (n := int(state.node_of[i])) >= 0})
+        )

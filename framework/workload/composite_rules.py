@@ -1,0 +1,132 @@
+"""Constraints of composite pod groups on the final state of a round.
+
+If a CompositePodGroup gains a member, enough of its children must be scheduled, and all its members,
+including running ones, must be in one domain of each required key. A PodGroup is scheduled with `minCount`
+members, and a CompositePodGroup with `minGroupCount` scheduled children; without a gang policy, one suffices.
+
+Sources: KEP-6012; docs/reference/groups.md.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ..definitions.arrays import Bools, Ints
+from ..rules.composites import Composite, above
+from ..rules.groups import OFF_KEY, Group, pinned_domains
+
+if TYPE_CHECKING:
+    from ..index.cluster import Cluster
+    from ..state.state import State
+
+
+def standing(
+    cluster: "Cluster", group: Group, placed: Mapping[int, int], gone: Collection[int]
+) -> dict[int, int]:
+    """Return the members that are on a node in the end, with their nodes.
+
+    Parameters
+    ----------
+    cluster, group : Cluster, Group
+    placed : mapping
+        The final node of each newly scheduled pod.
+    gone : collection of int
+        Running pods that have left.
+    """
+    stands = {i: cluster.pods[i].initial_node for i in group.running if i not in gone}
+    stands.update((i, placed[i]) for i in group.members if i in placed)
+    return stands
+
+
+def title(group: Group) -> str:
+    """Return a group's kind and key, for messages."""
+    return f"{'composite ' if isinstance(group, Composite) else ''}pod group {group.key}"
+
+
+def stands(group: Group, where: Mapping[int, int]) -> bool:
+    """Whether a group has its quorum, given the members on nodes."""
+    if isinstance(group, Composite):
+        return standing_children(group, where) >= group.needed_groups
+    return sum(i in where for i in group.members) >= group.quorum
+
+
+def standing_children(item: Composite, where: Mapping[int, int]) -> int:
+    """Count the children that have their quorum, given the members on nodes."""
+    return sum(stands(child, where) for child in item.children)
+
+
+def gaining_stand(group: Group, where: Mapping[int, int], new: Collection[int]) -> bool:
+    """Whether a group that gains members has its quorum, as must every gaining group below it."""
+    if not any(i in group.members for i in new):
+        return stands(group, where)
+    below = group.children if isinstance(group, Composite) else ()
+    gaining = [child for child in below if any(i in child.members for i in new)]
+    return stands(group, where) and all(gaining_stand(child, where, new) for child in gaining)
+
+
+def faults_of_composite(
+    cluster: "Cluster", item: Composite, placed: Mapping[int, int], gone: Collection[int]
+) -> Iterator[str]:
+    """Report the rules that a CompositePodGroup with a new member breaks; parameters as for `standing`."""
+    where = standing(cluster, item, placed, gone)
+    children = standing_children(item, where)
+    if children < item.needed_groups:
+        yield f"composite pod group {item.key} has only {children} of {item.needed_groups} groups"
+    yield from faults_of_domains(cluster, item, where)
+
+
+def faults_of_domains(cluster: "Cluster", group: Group, where: Mapping[int, int]) -> Iterator[str]:
+    """Say where the members of a group, given with their nodes, are not in one domain of a required key."""
+    for key in group.topology_keys:
+        ids = cluster.domains(key).ids
+        off = next((i for i, n in where.items() if ids[n] == OFF_KEY), None)
+        if off is not None:
+            yield (
+                f"{title(group)}: {cluster.pods[off].key} is on {cluster.node_names[where[off]]}, "
+                f"which lacks the label {key}"
+            )
+        values = cluster.domains(key).values
+        taken = sorted({values[ids[n]] for n in where.values() if ids[n] != OFF_KEY})
+        if len(taken) > 1:
+            yield f"{title(group)} is in more than one domain of {key}: {', '.join(taken)}"
+
+
+def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
+    """Number the domains of all the groups' topology keys together; `OFF_KEY` for a node that lacks one."""
+    labels = np.zeros(cluster.n_nodes, dtype=np.int64)
+    for key in (key for group in groups for key in group.topology_keys):
+        ids = cluster.domains(key).ids
+        keyed = (labels != OFF_KEY) & (ids != OFF_KEY)
+        labels[keyed] = np.unique((labels * cluster.n_nodes + ids)[keyed], return_inverse=True)[1]
+        labels[~keyed] = OFF_KEY
+    return labels
+
+
+def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
+    """Return the nodes in the members' current domains, for every required key; bool[N]."""
+    mask = np.ones(cluster.n_nodes, dtype=np.bool_)
+    for key in group.topology_keys:
+        ids = cluster.domains(key).ids
+        mask &= ids != OFF_KEY
+        for domain in pinned_domains(cluster, state, group, key):
+            mask &= ids == domain
+    return mask
+
+
+def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
+    """Return the nodes where one more member may join a PodGroup with no rule of its tree broken; bool[N].
+
+    The group itself has its quorum with that member. No node qualifies if a group above it would have too few
+    children.
+    """
+    mask = np.ones(cluster.n_nodes, dtype=np.bool_)
+    joined = {group.index}
+    for item in above(cluster, group):
+        where = {i: int(state.node_of[i]) for i in item.members if state.node_of[i] >= 0}
+        children = sum(child.index in joined or stands(child, where) for child in item.children)
+        if children < item.needed_groups:
+            return np.zeros(cluster.n_nodes, dtype=np.bool_)
+        joined.add(item.index)
+        mask &= nodes_in_domains(cluster, state, item)
+    return mask
