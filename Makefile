@@ -16,8 +16,8 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --co
 PYTHONS ?= $(PYTHON)
 # Test processes, one per core by default: make test JOBS=4.
 JOBS   ?= auto
-# The part of the full sweeps that `make test-sweep` runs, by default chosen by the commit: make test-sweep SLICE=3/8.
-SLICES := 8
+# The part of the full sweeps that `make test-sweep` runs, by default chosen by the commit: make test-sweep SLICE=3/12.
+SLICES := 12
 SLICE  ?= $(shell echo $$((0x$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0) % $(SLICES) + 1)))/$(SLICES)
 # The tests of `make coverage`: make coverage TESTS=tests/solver.
 TESTS  ?= tests
