@@ -5,7 +5,7 @@ per-node arrays and dropping caches for the old nodes. Pods are *slots*: the pod
 one that no filter or score can distinguish from it.
 """
 
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any, Final, Self
 import numpy as np
 
 from ..framework.cycle.budget_ledger import Ledger
-from ..framework.cycle.runtime import Framework
+from ..framework.cycle.runtime import existing_frameworks
 from ..framework.definitions import names
 from ..framework.definitions.arrays import Ints
+from ..framework.index.caches import Dependency, invalidate
 from ..framework.index.cluster import Cluster
 from ..framework.index.taints import HARD_EFFECTS
 from ..framework.state.counters import Counters
@@ -31,42 +32,6 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
 _EXACT_IN_64_BITS = 2**55
-_ABSENT = object()
-_OF_PODS = (
-    "volume uses",
-    "pods with volumes",
-    "volume counts",
-    "pod priorities",
-    "device index",
-    "resources that devices serve",
-    "budgets",
-    "budget of",
-    "groups",
-    "group of pod",
-)
-"""Cluster caches that depend only on pods and budgets."""
-
-_NOT_OF_TAINTS: Final = frozenset(
-    (
-        *_OF_PODS,
-        "framework",
-        "groups about",
-        "importance",
-        "node selector",
-        "node term",
-        "nodes with keys",
-        "required nodes",
-        "scaled image sizes",
-        "soft taints",
-        "spread",
-        "term groups",
-        "wanted room",
-    )
-)
-"""Cluster caches that do not depend on hard taints and cordons, or are updated when those change."""
-
-_NOT_OF_EACH_POD: Final = _NOT_OF_TAINTS - {*_OF_PODS, "importance"} | {"tolerated", "eligible"}
-"""Cluster caches that depend only on pod classes, not on individual pods."""
 
 
 class LiveCluster(Cluster):
@@ -130,7 +95,7 @@ class LiveCluster(Cluster):
         self.nodes = tuple(nodes)
         domains, ranks = self._domains, self.name_ranks
         self._forget_nodes()
-        vars(self)["name_ranks"] = ranks
+        self.name_ranks = ranks
         if not labels:
             self._domains = domains
         return True
@@ -156,9 +121,8 @@ class LiveCluster(Cluster):
         self.pods = (*self.pods, *more)
         self.usage, self.nonzero = usage, nonzero
         self.unit_of = np.concatenate([self.unit_of, self.unit_of[sources]])
-        vars(self).pop("guards", None)
-        self._memo = {key: found for key, found in self._memo.items() if _topic(key) in _NOT_OF_EACH_POD}
-        for framework in self._frameworks():
+        invalidate(self, Dependency.PODS)
+        for framework in existing_frameworks(self):
             framework.forget_pods()
         return True
 
@@ -197,28 +161,13 @@ class LiveCluster(Cluster):
             cordoned = known["cordoned"] = self.cordoned.copy()
             for n, node in changed.items():
                 cordoned[n] = node.spec.unschedulable
-        memo = self._memo
-        for key in [k for k in memo if (k[0] if isinstance(k, tuple) else k) not in _NOT_OF_TAINTS]:
-            del memo[key]
+        invalidate(self, Dependency.TAINTS)
         numbers = np.array(sorted(changed), dtype=np.int64)
-        for framework in self._frameworks():
+        for framework in existing_frameworks(self):
             framework.follow_taints(numbers)
 
-    def _frameworks(self) -> list[Framework]:
-        """Return the frameworks that there are, one for each profile at most."""
-        found = (self._memo.get(("framework", name)) for name in self.profiles)
-        return [framework for framework in found if framework is not None]
-
     def _forget_nodes(self) -> None:
-        # Node-independent caches stay. If there are devices, their reachability depends on nodes.
-        self._memo = {
-            key: found for key in _OF_PODS if (found := self._memo.get(key, _ABSENT)) is not _ABSENT
-        }
-        if self._memo.get("device index") is not None:
-            del self._memo["device index"]
-        self._domains = {}
-        for name in ("name_ranks", "taints", "cordoned"):
-            vars(self).pop(name, None)
+        invalidate(self, Dependency.NODES | Dependency.TAINTS)
 
     def fork(self) -> Self:
         """Return a cluster of the same pods whose nodes can be exchanged without effect on this one."""
@@ -229,11 +178,7 @@ class LiveCluster(Cluster):
 
     def forget_starts(self) -> None:
         """Clear the caches derived from the pods' start times."""
-        self._memo.pop("importance", None)
-
-
-def _topic(key: Hashable) -> Hashable:
-    return key[0] if isinstance(key, tuple) else key
+        invalidate(self, Dependency.START_TIMES)
 
 
 def _differ_in_closing_only(old: Node, new: Node) -> bool:

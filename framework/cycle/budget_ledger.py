@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from itertools import count
 from typing import TYPE_CHECKING
 
+from ..index.caches import Dependency, cached
 from ..rules.budgets import budgets, charged_budgets
 
 if TYPE_CHECKING:
@@ -94,7 +95,7 @@ class Ledger:
         self._series = next(_series)
         self.allowed = [budget.allowed for budget in budgets(cluster)]
         self._paid: set[int] = set()
-        self._charges: dict[int, list[int]] = cluster.memo("budget of", dict)
+        self._charges = _charges_by_pod(cluster)
         self.allowance = EvictionAllowance.of(cluster) if cluster.snapshot.limits else None
 
     @property
@@ -139,3 +140,9 @@ class Ledger:
         other = copy(self)
         other.allowance = self.allowance.copy()
         return other
+
+
+@cached(Dependency.PODS)
+def _charges_by_pod(cluster: "Cluster") -> dict[int, list[int]]:
+    """Return the table of each pod's PDBs, which all ledgers of a cluster share and fill."""
+    return {}

@@ -11,12 +11,12 @@ Source: KEP-5710, "Workload-aware preemption"; KEP-6012, "Integration with workl
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
-from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
+from ..index.caches import Dependency, cached
 from ..rules.eviction_units import evicted_with
 from ..rules.groups import Group, group_of
 
@@ -53,7 +53,7 @@ class Unit:
 
 def nodes_with_whole_groups(cluster: "Cluster", state: "State") -> Bools | None:
     """Return the nodes with pods that are evicted with their groups, bool[N]; None without such groups."""
-    members = cluster.memo("members of whole groups", partial(_members, cluster))
+    members = _members(cluster)
     if not len(members):
         return None
     found: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
@@ -93,6 +93,7 @@ def _whole_group(cluster: "Cluster", j: int) -> Group | None:
     return None if group is None else evicted_with(cluster, group)
 
 
+@cached(Dependency.STRUCTURE)
 def _members(cluster: "Cluster") -> Ints:
     found = [i for i in range(len(cluster.pods)) if _whole_group(cluster, i) is not None]
     return np.array(found, dtype=np.int64)

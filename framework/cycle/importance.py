@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..index.caches import Dependency, cached
+
 if TYPE_CHECKING:
     from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
@@ -40,6 +42,7 @@ class Importance:
         self.ranks[order] = np.cumsum(new)
 
 
+@cached(Dependency.PODS | Dependency.START_TIMES)
 def importance_of(cluster: "Cluster") -> Importance:
     """Return the importance of a cluster's pods."""
-    return cluster.memo("importance", lambda: Importance(cluster))
+    return Importance(cluster)

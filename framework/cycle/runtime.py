@@ -4,7 +4,6 @@ Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
 from collections.abc import Hashable, Mapping
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
@@ -13,6 +12,7 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
+from ..index.caches import Dependency, cached, cached_values
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
 from ..plugins.lost_state import LostScore, without_pre_filter
@@ -386,5 +386,15 @@ class Framework:
 
 def framework_for(cluster: "Cluster", i: int) -> Framework:
     """Return the framework of pod i's profile; `KeyError` where its schedulerName has none."""
-    profile = cluster.profile(i)
-    return cluster.memo(("framework", profile.scheduler_name), partial(Framework, cluster, profile))
+    return _framework(cluster, cluster.pods[i].scheduler)
+
+
+@cached(Dependency.NODES)
+def _framework(cluster: "Cluster", scheduler: str) -> Framework:
+    """Build a profile's framework. It follows new pods and taints in place (`existing_frameworks`)."""
+    return Framework(cluster, cluster.profiles[scheduler])
+
+
+def existing_frameworks(cluster: "Cluster") -> list[Framework]:
+    """Return the frameworks that have been built so far, at most one for each profile."""
+    return cached_values(cluster, _framework)

@@ -17,6 +17,7 @@ import numpy as np
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import DeviceClaim, DeviceClass, DeviceRequest, ExactDeviceRequest
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.podinfo import EARLIEST
 
 if TYPE_CHECKING:
@@ -38,17 +39,14 @@ def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
     return found
 
 
+@cached(Dependency.INPUT)
 def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
     """Return the resources that devices serve, with their classes; empty if the gate is off."""
-
-    def look() -> dict[str, str]:
-        gates = cluster.gates
-        if not (gates.enabled("DynamicResourceAllocation") and gates.enabled("DRAExtendedResource")):
-            return {}
-        by_resource = class_by_resource(cluster.snapshot.device_classes)
-        return {name: by_resource[name] for name in cluster.resources if name in by_resource}
-
-    return cluster.memo("resources that devices serve", look)
+    gates = cluster.gates
+    if not (gates.enabled("DynamicResourceAllocation") and gates.enabled("DRAExtendedResource")):
+        return {}
+    by_resource = class_by_resource(cluster.snapshot.device_classes)
+    return {name: by_resource[name] for name in cluster.resources if name in by_resource}
 
 
 def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
@@ -60,15 +58,12 @@ def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
     return tuple(name for name in mapped if request[cluster.resource_index[name]])
 
 
+@cached(Dependency.NODES)
 def offered(cluster: "Cluster", resource: str) -> Bools:
     """Say which nodes offer a resource themselves; bool[N], shared."""
-
-    def look() -> Bools:
-        least = 0 if cluster.release.empty_offers else 1
-        have = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
-        return np.array([amount >= least for amount in have], dtype=np.bool_)
-
-    return cluster.memo(("nodes that offer", resource), look)
+    least = 0 if cluster.release.empty_offers else 1
+    have = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
+    return np.array([amount >= least for amount in have], dtype=np.bool_)
 
 
 def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:

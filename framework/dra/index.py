@@ -15,6 +15,7 @@ from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.meta import KubeObject
 from ...models.validation.reading import respell
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.node_selection import selector_mask
 from .allocation import Allocation, read
 from .binding_conditions import has_failed
@@ -276,19 +277,24 @@ def _in_requests(
 
 def device_index(cluster: "Cluster") -> DeviceIndex | None:
     """Return the device index of a cluster; None if it uses no devices or the gate is off."""
-
-    def make() -> DeviceIndex | None:
-        snapshot = cluster.snapshot
-        if not cluster.gates.enabled("DynamicResourceAllocation"):
-            return None
-        claiming = any(info.pod.spec.resource_claims for info in cluster.pods)
-        return (
-            DeviceIndex(cluster) if claiming or snapshot.resource_claims or snapshot.device_classes else None
-        )
-
-    return cluster.memo("device index", make)
+    return _device_index(cluster) if _uses_devices(cluster) else None
 
 
+@cached(Dependency.PODS)
+def _uses_devices(cluster: "Cluster") -> bool:
+    snapshot = cluster.snapshot
+    if not cluster.gates.enabled("DynamicResourceAllocation"):
+        return False
+    has_claims = any(info.pod.spec.resource_claims for info in cluster.pods)
+    return bool(has_claims or snapshot.resource_claims or snapshot.device_classes)
+
+
+@cached(Dependency.NODES | Dependency.PODS)
+def _device_index(cluster: "Cluster") -> DeviceIndex:
+    return DeviceIndex(cluster)
+
+
+@cached(Dependency.INPUT)
 def claim_keys(cluster: "Cluster") -> tuple[str, ...]:
     """Return the keys of the cluster's ResourceClaims in input order: steps name claims by their place."""
-    return cluster.memo("claim keys", lambda: tuple(c.key for c in cluster.snapshot.resource_claims))
+    return tuple(c.key for c in cluster.snapshot.resource_claims)

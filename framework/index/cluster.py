@@ -1,6 +1,6 @@
 """The immutable index of a snapshot: nodes, pods, resources and domains by number.
 
-Everything that does not depend on where pods are is computed here once, or on demand and then kept (`memo`).
+Everything that does not depend on where pods are is computed here once, or on demand (`caches`).
 """
 
 from collections import Counter
@@ -22,6 +22,7 @@ from ..definitions.profile import Profile, profiles_of
 from ..definitions.releases import RELEASES
 from ..definitions.resources import FIRST_RESOURCES
 from .affinity import TermParser
+from .caches import Dependency, cached, cached_attribute
 from .fallback import criteria_held
 from .matchers import Matcher, MatcherIndex, UnitMembers
 from .owners import DefaultSelectors
@@ -134,8 +135,7 @@ class Cluster:
             self.profiles = {name: profile.with_quotas() for name, profile in self.profiles.items()}
         self.namespaces = self._namespaces()
         self._selectors = DefaultSelectors(snapshot)
-        self._memo: dict[Hashable, Any] = {}
-        self._domains: dict[str, Domains] = {}
+        self.caches: dict[Hashable, Any] = {}
         before = like.readings if like is not None and self._reads_alike(like) else None
         self.readings: Readings = Readings(self.gates, before)
         self.pods, requests = self._read_pods(watch)
@@ -333,26 +333,32 @@ class Cluster:
         """
         kept = frozenset(pods)
         part = copy(self)
-        vars(part).update(pending=tuple(i for i in self.pending if i in kept), _memo={})
+        vars(part).update(
+            pending=tuple(i for i in self.pending if i in kept), caches={}, _domains=self._domains
+        )
         return part
 
     @property
     def arrays(self) -> ArrayPool:
         """Stores the per-node arrays that many classes have in common."""
-        return self.memo("arrays", ArrayPool)
+        return _array_pool(self)
 
     def matched_pods(self, matcher: Matcher) -> Ints:
         """Return the pods that count for a matcher, on a node or not; int64[K], by count class."""
-        return self.memo("unit members", lambda: UnitMembers(self.unit_of)).of(matcher)[0]
+        return _unit_members(self).of(matcher)[0]
 
     def domains(self, key: str) -> Domains:
         """Return the nodes divided by a label."""
-        found = self._domains.get(key)
-        if found is None:
-            found = self._domains[key] = Domains(key, self.nodes)
-        return found
+        domains = self._domains.get(key)
+        if domains is None:
+            domains = self._domains[key] = Domains(key, self.nodes)
+        return domains
 
-    @cached_property
+    @cached_attribute(Dependency.NODES)
+    def _domains(self) -> dict[str, Domains]:
+        return {}
+
+    @cached_attribute(Dependency.PODS)
     def guards(self) -> Ints:
         """Each pod's guard (KEP-4664), below every priority if nothing guards it; int64[P]."""
         unguarded = np.iinfo(np.int64).min
@@ -363,19 +369,19 @@ class Cluster:
         """The lowest priority of any pod, on a node or not; 0 if there are no pods."""
         return min((info.priority for info in self.pods), default=0)
 
-    @cached_property
+    @cached_attribute(Dependency.NODES)
     def name_ranks(self) -> Ints:
         """The place of each node's name among all names in order; int64[N]."""
         ranks: Ints = np.empty(self.n_nodes, dtype=np.int64)
         ranks[sorted(range(self.n_nodes), key=self.node_names.__getitem__)] = np.arange(self.n_nodes)
         return ranks
 
-    @cached_property
+    @cached_attribute(Dependency.NODES)
     def taints(self) -> TaintClasses:
-        """The distinct lists of taints."""
+        """The distinct lists of taints. A simulation updates it, and `cordoned`, in place."""
         return TaintClasses([node.spec.taints for node in self.nodes])
 
-    @cached_property
+    @cached_attribute(Dependency.NODES)
     def cordoned(self) -> Bools:
         """Which nodes are cordoned (`spec.unschedulable`); bool[N]."""
         return np.array([node.spec.unschedulable for node in self.nodes], dtype=np.bool_)
@@ -385,9 +391,23 @@ class Cluster:
         return self.profiles[self.pods[i].scheduler]
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
-        """Return the cached value of a key, calling `make()` on first use."""
-        try:
-            value: T = self._memo[key]
-        except KeyError:
-            value = self._memo[key] = make()
-        return value
+        """Return the cached value of a key, calling `make()` on first use.
+
+        This is for plugins, whose dependencies are unknown. kubestow's own code uses `caches.cached`.
+        """
+        return cast("T", _plugin_value(self, key, make))
+
+
+@cached(Dependency.STRUCTURE)
+def _array_pool(cluster: Cluster) -> ArrayPool:
+    return ArrayPool()
+
+
+@cached(Dependency.STRUCTURE)
+def _unit_members(cluster: Cluster) -> UnitMembers:
+    return UnitMembers(cluster.unit_of)
+
+
+@cached(Dependency.STRUCTURE, key=lambda _cluster, key, _make: key)
+def _plugin_value(cluster: Cluster, key: Hashable, make: Callable[[], object]) -> object:
+    return make()

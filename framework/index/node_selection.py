@@ -10,6 +10,7 @@ import numpy as np
 
 from ...models.kubernetes.label_selectors import CompiledNodeSelector, CompiledTerm, NodeSelector, Requirement
 from ..definitions.arrays import Bools
+from .caches import Dependency, cached
 
 if TYPE_CHECKING:
     from .cluster import Cluster
@@ -47,18 +48,22 @@ def term_mask(cluster: "Cluster", term: CompiledTerm) -> Bools:
     return mask
 
 
+@cached(Dependency.NODES)
 def selector_mask(cluster: "Cluster", selector: CompiledNodeSelector) -> Bools:
     """Return which nodes satisfy any term of a selector; bool[N], shared between equal selectors."""
-
-    def judge() -> Bools:
-        mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-        for term in selector.terms:
-            mask |= term_mask(cluster, term)
-        return mask
-
-    return cluster.memo(("node selector", selector), judge)
+    mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    for term in selector.terms:
+        mask |= term_mask(cluster, term)
+    return mask
 
 
+@cached(
+    Dependency.NODES,
+    key=lambda _cluster, wanted, selector: (
+        tuple(sorted(wanted.items())),
+        None if selector is None else selector.compiled,
+    ),
+)
 def required_mask(cluster: "Cluster", wanted: Mapping[str, str], selector: NodeSelector | None) -> Bools:
     """Return which nodes satisfy a pod's nodeSelector and its required node affinity.
 
@@ -75,14 +80,10 @@ def required_mask(cluster: "Cluster", wanted: Mapping[str, str], selector: NodeS
     bool[N], shared
     """
     compiled = None if selector is None else selector.compiled
-
-    def judge() -> Bools:
-        mask = np.ones(cluster.n_nodes, dtype=np.bool_)
-        for key, value in wanted.items():
-            domains = cluster.domains(key)
-            mask &= domains.ids == domains.numbers.get(value, -2)
-        if compiled is not None:
-            mask &= selector_mask(cluster, compiled)
-        return mask
-
-    return cluster.memo(("required nodes", tuple(sorted(wanted.items())), compiled), judge)
+    mask = np.ones(cluster.n_nodes, dtype=np.bool_)
+    for key, value in wanted.items():
+        domains = cluster.domains(key)
+        mask &= domains.ids == domains.numbers.get(value, -2)
+    if compiled is not None:
+        mask &= selector_mask(cluster, compiled)
+    return mask

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from .caches import Dependency, cached
+
 if TYPE_CHECKING:
     from ...models.kubernetes.queueing import Charge
     from ..definitions.arrays import Bools
@@ -43,17 +45,12 @@ def charges_by_nodes(cluster: Cluster, i: int) -> list[tuple[Bools, Amounts]]:
     ]
 
 
+@cached(Dependency.NODES, key=lambda _cluster, choice: tuple(charge.node_labels for charge in choice))
 def _nodes_of(cluster: Cluster, choice: tuple[Charge, ...]) -> list[Bools]:
     selectors = tuple(charge.node_labels for charge in choice)
-
-    def first_matches() -> list[Bools]:
-        masks, remaining = [], np.ones(cluster.n_nodes, dtype=np.bool_)
-        for selector in selectors:
-            matches = [
-                all(pair in node.metadata.labels.items() for pair in selector) for node in cluster.nodes
-            ]
-            masks.append(remaining & np.array(matches, dtype=np.bool_))
-            remaining = remaining & ~masks[-1]
-        return masks
-
-    return cluster.memo(("charged nodes", selectors), first_matches)
+    masks, remaining = [], np.ones(cluster.n_nodes, dtype=np.bool_)
+    for selector in selectors:
+        matches = [all(pair in node.metadata.labels.items() for pair in selector) for node in cluster.nodes]
+        masks.append(remaining & np.array(matches, dtype=np.bool_))
+        remaining = remaining & ~masks[-1]
+    return masks

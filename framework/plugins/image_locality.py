@@ -11,6 +11,7 @@ from ...models.kubernetes.images import normalized
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.releases import ImageVolumes
+from ..index.caches import Dependency, cached
 from .base import MAX_NODE_SCORE, Scope, ScorePlugin
 
 if TYPE_CHECKING:
@@ -52,24 +53,21 @@ class ImageLocality(ScorePlugin):
         return MAX_NODE_SCORE * (clamped - _LEAST) // max(most - _LEAST, 1)
 
 
+@cached(Dependency.NODES)
 def scaled_sizes(cluster: "Cluster") -> dict[str, tuple[Ints, int]]:
     """Return the nodes that have each image, and its bytes scaled by their share of all nodes.
 
     The size of a name is the one on the first node that has it.
     """
-
-    def scale() -> dict[str, tuple[Ints, int]]:
-        sizes: dict[str, int] = {}
-        where: dict[str, list[int]] = {}
-        for n, node in enumerate(cluster.nodes):
-            for name in {name for image in node.status.images for name in image.names}:
-                where.setdefault(name, []).append(n)
-            for image in node.status.images:
-                for name in image.names:
-                    sizes.setdefault(name, image.size_bytes)
-        return {
-            name: (np.array(there, dtype=np.int64), int(float(sizes[name]) * (len(there) / cluster.n_nodes)))
-            for name, there in where.items()
-        }
-
-    return cluster.memo("scaled image sizes", scale)
+    sizes: dict[str, int] = {}
+    where: dict[str, list[int]] = {}
+    for n, node in enumerate(cluster.nodes):
+        for name in {name for image in node.status.images for name in image.names}:
+            where.setdefault(name, []).append(n)
+        for image in node.status.images:
+            for name in image.names:
+                sizes.setdefault(name, image.size_bytes)
+    return {
+        name: (np.array(there, dtype=np.int64), int(float(sizes[name]) * (len(there) / cluster.n_nodes)))
+        for name, there in where.items()
+    }

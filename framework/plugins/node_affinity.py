@@ -4,7 +4,6 @@ Source: kube-scheduler 1.34.1 plugins/nodeaffinity.
 """
 
 from collections.abc import Hashable, Mapping, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 import numpy as np
@@ -16,6 +15,7 @@ from ...models.kubernetes.label_selectors import CompiledTerm, NodeSelector, Req
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
+from ..index.caches import Dependency, cached
 from ..index.node_selection import required_mask, selector_mask, term_mask
 from ..index.shortfalls import Missing, condition, label_of
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
@@ -127,8 +127,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         """Add up the weights of the terms that match."""
         total: Ints = np.zeros(len(nodes), dtype=np.int64)
         for term in data:
-            compiled = term.preference.compiled
-            mask = self.cluster.memo(("node term", compiled), partial(term_mask, self.cluster, compiled))
+            mask = _cached_term_mask(self.cluster, term.preference.compiled)
             total += term.weight * mask[nodes]
         return total
 
@@ -162,3 +161,8 @@ def _named_nodes(selector: NodeSelector) -> frozenset[str] | None:
             return None
         allowed |= frozenset.intersection(*lists)
     return frozenset(allowed) if selector.node_selector_terms else None
+
+
+@cached(Dependency.NODES)
+def _cached_term_mask(cluster: "Cluster", term: "CompiledTerm") -> Bools:
+    return term_mask(cluster, term)

@@ -11,6 +11,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.status import Code
+from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 from ..index.ports import HostPort, conflict
 from ..index.shortfalls import Missing, named
@@ -107,16 +108,19 @@ class NodePorts(LocalFilter):
 def port_matcher(cluster: "Cluster", wanted: frozenset[HostPort]) -> Matcher:
     """Return the matcher of the pods that hold a host port in conflict with any of these."""
 
-    def index() -> dict[int, list[int]]:
-        holders: dict[int, list[int]] = {}
-        for j in cluster.unit_pods:
-            for held in cluster.pods[j].ports:
-                holders.setdefault(held.port, []).append(j)
-        return holders
-
     def weigh() -> dict[int, int]:
-        holders = cluster.memo("holders of host ports", index)
+        holders = _pods_by_port(cluster)
         candidates = (cluster.pods[j] for port in wanted for j in holders.get(port.port, ()))
         return {info.unit: 1 for info in candidates if conflict(wanted, info.ports)}
 
     return cluster.units.get(("ports", wanted), weigh)
+
+
+@cached(Dependency.STRUCTURE)
+def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
+    """Return, for each host port number, a pod of each count class that uses it."""
+    holders: dict[int, list[int]] = {}
+    for j in cluster.unit_pods:
+        for held in cluster.pods[j].ports:
+            holders.setdefault(held.port, []).append(j)
+    return holders

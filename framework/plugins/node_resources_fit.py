@@ -19,6 +19,7 @@ from ..definitions.resources import Rows, block, rows_of
 from ..definitions.status import Code
 from ..dra.extended import mapped_resources
 from ..dra.extended import offered as nodes_that_offer
+from ..index.caches import Dependency, cached
 from ..index.shortfalls import Missing, short_of
 from ..rules.scored_resources import Amounts, ScoredResources
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
@@ -261,6 +262,7 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
     ]
 
 
+@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].but_claims)
 def wanted_room(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 
@@ -269,16 +271,12 @@ def wanted_room(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     tuple of int or None
         None if the pod's profile does not filter by resources, including pod slots.
     """
-
-    def look() -> tuple[int, ...] | None:
-        profile = cluster.profile(i)
-        if not profile.filters(names.NODE_RESOURCES_FIT):
-            return None
-        fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
-        checked = zip(cluster.pods[i].request, checked_resources(cluster, fit), strict=True)
-        return tuple(amount if counts else 0 for amount, counts in checked)
-
-    return cluster.memo(("wanted room", cluster.pods[i].but_claims), look)
+    profile = cluster.profile(i)
+    if not profile.filters(names.NODE_RESOURCES_FIT):
+        return None
+    fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
+    checked = zip(cluster.pods[i].request, checked_resources(cluster, fit), strict=True)
+    return tuple(amount if counts else 0 for amount, counts in checked)
 
 
 def shape_table(shape: Sequence[UtilizationShapePoint]) -> Ints:

@@ -24,6 +24,7 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Bins, Domains
 from ..definitions.status import Code
+from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 from ..index.shortfalls import Missing
 from ..rules import spread
@@ -334,11 +335,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
 def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) -> _Rule:
     domains = cluster.domains(constraint.topology_key)
     eligible = spread.eligible_nodes(cluster, i, constraint)
-    # `eligible` is shared by equal masks, and lives as long as the entry that holds it.
-    _, exists, bins = cluster.memo(
-        ("spread domains", domains.key, id(eligible)),
-        lambda: (eligible, domains.exists(eligible), domains.bins_of(eligible)),
-    )
+    _, exists, bins = _eligible_domains(cluster, domains, eligible)
     matcher = spread.count_matcher(cluster, constraint)
     namespace = frozenset((constraint.namespace,))
     if constraint.selector is None:
@@ -403,3 +400,9 @@ def _round(values: NDArray[np.float64]) -> Ints:
     """Round halves up, as Go's math.Round does for numbers that are not negative."""
     floor = np.floor(values)
     return (floor + (values - floor >= 0.5)).astype(np.int64)
+
+
+@cached(Dependency.STRUCTURE, key=lambda _cluster, domains, eligible: (domains.key, id(eligible)))
+def _eligible_domains(cluster: "Cluster", domains: "Domains", eligible: Bools) -> tuple[Bools, Bools, "Bins"]:
+    """Return the mask, its domains and their bins. Holding the mask keeps its id, the cache key, valid."""
+    return eligible, domains.exists(eligible), domains.bins_of(eligible)

@@ -10,6 +10,7 @@ import numpy as np
 
 from ..definitions import names
 from ..definitions.arrays import Ints
+from ..index.caches import Dependency, cached
 from ..index.shortfalls import Missing
 from ..index.taints import count_soft_untolerated, first_untolerated
 from ..rules.tolerations import tolerated_mask
@@ -82,16 +83,14 @@ class TaintToleration(StaticFilter, ScorePlugin):
 
     def score(self, data: Any, state: "State", i: int, nodes: Ints) -> Ints:
         """Count untolerated PreferNoSchedule taints."""
-        cluster = self.cluster
-        tolerations = cluster.pods[i].pod.spec.tolerations
-
-        def count() -> Ints:
-            lists = cluster.taints.lists
-            counts = [count_soft_untolerated(taints, tolerations, cluster.gates) for taints in lists]
-            return np.array(counts, dtype=np.int64)[cluster.taints.of_node]
-
-        return cluster.memo(("soft taints", tolerations), count)[nodes]
+        return _soft_taint_counts(self.cluster, self.cluster.pods[i].pod.spec.tolerations)[nodes]
 
     def normalize(self, data: Any, scores: Ints) -> Ints:
         """Turn fewer into better."""
         return default_normalize(scores, reverse=True)
+
+
+@cached(Dependency.NODES)
+def _soft_taint_counts(cluster: "Cluster", tolerations: "tuple[Toleration, ...]") -> Ints:
+    counts = [count_soft_untolerated(taints, tolerations, cluster.gates) for taints in cluster.taints.lists]
+    return np.array(counts, dtype=np.int64)[cluster.taints.of_node]

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal
 
 from ...models.kubernetes.label_index import SelectorIndex
 from ..index.affinity import AffinityTerm
+from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 
 if TYPE_CHECKING:
@@ -25,45 +26,34 @@ class TermGroup:
     carriers: Matcher
 
 
+@cached(Dependency.NODES)
 def term_groups(cluster: "Cluster", kind: Kind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
-
-    def gather() -> tuple[TermGroup, ...]:
-        weights: dict[AffinityTerm, dict[int, int]] = {}
-        for unit, j in enumerate(cluster.unit_pods):
-            terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[j].terms, kind)
-            for term in terms:
-                carried = weights.setdefault(term, {})
-                carried[unit] = carried.get(unit, 0) + 1
-        return tuple(
-            TermGroup(term, cluster.units.made(("carriers", kind, term), carried))
-            for term, carried in weights.items()
-        )
-
-    return cluster.memo(("term groups", kind), gather)
+    weights: dict[AffinityTerm, dict[int, int]] = {}
+    for unit, j in enumerate(cluster.unit_pods):
+        terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[j].terms, kind)
+        for term in terms:
+            carried = weights.setdefault(term, {})
+            carried[unit] = carried.get(unit, 0) + 1
+    return tuple(
+        TermGroup(term, cluster.units.made(("carriers", kind, term), carried))
+        for term, carried in weights.items()
+    )
 
 
+@cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_cls))
 def groups_about(cluster: "Cluster", kind: Kind, i: int) -> tuple[TermGroup, ...]:
     """Return the terms of one kind, carried by pods that may be there, that match incoming pod i."""
-    groups = term_groups(cluster, kind)
-    if not groups:
+    if not term_groups(cluster, kind):
         return ()
     info = cluster.pods[i]
-
-    def index() -> SelectorIndex[TermGroup]:
-        return SelectorIndex((g.term.namespaces, g.term.selector, g) for g in groups if g.term.selector)
-
-    def find() -> tuple[TermGroup, ...]:
-        # `namespaces` is the scope as an incoming pod's term, which includes that as an existing pod's.
-        candidates = cluster.memo(("term groups", kind, "index"), index).matching(info.namespace, info.labels)
-        return tuple(
-            g
-            for g in candidates
-            if g.term.namespaces is not None
-            or g.term.accepts(info.namespace, info.labels, cluster.namespaces)
-        )
-
-    return cluster.memo(("groups about", kind, info.label_cls), find)
+    # `namespaces` is the scope as an incoming pod's term, which includes that as an existing pod's.
+    candidates = _term_index(cluster, kind).matching(info.namespace, info.labels)
+    return tuple(
+        g
+        for g in candidates
+        if g.term.namespaces is not None or g.term.accepts(info.namespace, info.labels, cluster.namespaces)
+    )
 
 
 def term_matcher(cluster: "Cluster", *terms: AffinityTerm) -> Matcher | None:
@@ -72,3 +62,9 @@ def term_matcher(cluster: "Cluster", *terms: AffinityTerm) -> Matcher | None:
     if len(pairs) < len(terms):
         return None
     return cluster.units.all_of(pairs)
+
+
+@cached(Dependency.NODES)
+def _term_index(cluster: "Cluster", kind: Kind) -> SelectorIndex[TermGroup]:
+    groups = term_groups(cluster, kind)
+    return SelectorIndex((g.term.namespaces, g.term.selector, g) for g in groups if g.term.selector)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from ...models.kubernetes.label_index import SelectorIndex
 from ...models.kubernetes.label_selectors import CompiledSelector
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -50,46 +51,42 @@ class Budget:
         return self.matches(cluster, i) and cluster.pods[i].pod.name not in self.disrupted
 
 
+@cached(Dependency.INPUT)
 def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
     """Return the budgets that can cover a pod, in input order."""
-
-    def resolve() -> tuple[Budget, ...]:
-        found: list[Budget] = []
-        for pdb in cluster.snapshot.pod_disruption_budgets:
-            selector = pdb.spec.selector
-            if selector is None or selector.compiled.is_empty:
-                continue
-            found.append(
-                Budget(
-                    index=len(found),
-                    key=pdb.key,
-                    namespace=pdb.namespace,
-                    allowed=max(pdb.status.disruptions_allowed or 0, 0),
-                    disrupted=frozenset(pdb.status.disrupted_pods),
-                    selector=selector.compiled,
-                )
+    found: list[Budget] = []
+    for pdb in cluster.snapshot.pod_disruption_budgets:
+        selector = pdb.spec.selector
+        if selector is None or selector.compiled.is_empty:
+            continue
+        found.append(
+            Budget(
+                index=len(found),
+                key=pdb.key,
+                namespace=pdb.namespace,
+                allowed=max(pdb.status.disruptions_allowed or 0, 0),
+                disrupted=frozenset(pdb.status.disrupted_pods),
+                selector=selector.compiled,
             )
-        return tuple(found)
+        )
+    return tuple(found)
 
-    return cluster.memo("budgets", resolve)
 
-
+@cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_cls)
 def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, paid for or not, in input order."""
     info = cluster.pods[i]
-
-    def index() -> SelectorIndex[Budget]:
-        return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))
-
-    def resolve() -> tuple[Budget, ...]:
-        if not info.labels:
-            return ()
-        return tuple(cluster.memo("budget index", index).matching(info.namespace, info.labels))
-
-    return cluster.memo(("budgets of", info.label_cls), resolve)
+    if not info.labels:
+        return ()
+    return tuple(_budget_index(cluster).matching(info.namespace, info.labels))
 
 
 def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
     """Return the indices of the budgets that evicting pod i uses: those that do not list it as disrupted."""
     name = cluster.pods[i].pod.name
     return [b.index for b in budgets_of(cluster, i) if name not in b.disrupted]
+
+
+@cached(Dependency.INPUT)
+def _budget_index(cluster: "Cluster") -> SelectorIndex[Budget]:
+    return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))

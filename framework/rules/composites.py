@@ -9,10 +9,10 @@ Sources: KEP-6012; docs/reference/groups.md.
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ..definitions.workload_cycles import V1_37
+from ..index.caches import Dependency, cached
 from .groups import Group, group_of, groups, is_evicted_whole, required_keys
 from .hierarchy import Child, Hierarchy, groups_needed, hierarchy
 
@@ -62,19 +62,20 @@ def leaves_of(group: Group) -> Iterator[Group]:
         yield group
 
 
+@cached(Dependency.STRUCTURE)
 def composites(cluster: "Cluster") -> tuple[Composite, ...]:
     """Return the roots of all trees with members; of those only whose layout is valid."""
-    return cluster.memo("composites", partial(_read, cluster))
+    return _read(cluster)
 
 
 def tree_of(cluster: "Cluster", group: Group) -> Composite | None:
     """Return the root of the tree that a PodGroup is part of; None for a group by itself."""
-    return cluster.memo("tree of group", partial(_by_leaf, cluster)).get(group.index)
+    return _by_leaf(cluster).get(group.index)
 
 
 def above(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
     """Return the CompositePodGroups above a PodGroup, the root last."""
-    return cluster.memo("composites above", partial(_above, cluster)).get(group.index, ())
+    return _above(cluster).get(group.index, ())
 
 
 def gang_of(cluster: "Cluster", i: int) -> int | None:
@@ -88,10 +89,12 @@ def gang_of(cluster: "Cluster", i: int) -> int | None:
     return None if group.min_count is None else group.index
 
 
+@cached(Dependency.STRUCTURE)
 def _by_leaf(cluster: "Cluster") -> dict[int, Composite]:
     return {leaf.index: root for root in composites(cluster) for leaf in root.leaves()}
 
 
+@cached(Dependency.STRUCTURE)
 def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
     found: dict[int, tuple[Composite, ...]] = {}
     for root in composites(cluster):

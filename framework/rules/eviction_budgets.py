@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.label_index import SelectorIndex
 from ...models.lifecycle.eviction import disruptions_allowed, needs_disruption
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -66,9 +66,10 @@ class EvictionBudget:
         return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now, gained)
 
 
+@cached(Dependency.STRUCTURE)
 def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     """Return the budgets of a cluster that select pods, in input order."""
-    return cluster.memo("eviction budgets", partial(_budgets, cluster))
+    return _budgets(cluster)
 
 
 def _budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
@@ -79,21 +80,12 @@ def _budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     )
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].label_cls)
 def covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets that cover pod i, in input order."""
     info = cluster.pods[i]
 
-    def index() -> SelectorIndex[EvictionBudget]:
-        return SelectorIndex(
-            ((budget.source.namespace,), selector.compiled, budget)
-            for budget in eviction_budgets(cluster)
-            if (selector := budget.source.spec.selector) is not None
-        )
-
-    return cluster.memo(
-        ("eviction budgets of", info.label_cls),
-        lambda: tuple(cluster.memo("eviction budget index", index).matching(info.namespace, info.labels)),
-    )
+    return tuple(_budget_index(cluster).matching(info.namespace, info.labels))
 
 
 def charged(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
@@ -116,3 +108,12 @@ def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, Evicti
     """Return the pods that a budget protects in every order of replacement."""
     gains = possible_gains(cluster, pods)
     return {i: b for i in pods for b in covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}
+
+
+@cached(Dependency.STRUCTURE)
+def _budget_index(cluster: Cluster) -> SelectorIndex[EvictionBudget]:
+    return SelectorIndex(
+        ((budget.source.namespace,), selector.compiled, budget)
+        for budget in eviction_budgets(cluster)
+        if (selector := budget.source.spec.selector) is not None
+    )

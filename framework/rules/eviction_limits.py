@@ -5,12 +5,12 @@ Source: docs/model.md, "Limits on evictions".
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ...models.kubernetes.annotations import NON_PREEMPTIBLE
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -19,12 +19,13 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
+@cached(Dependency.STRUCTURE)
 def spared(cluster: Cluster) -> Bools | None:
     """Return which pods no plan evicts, bool[P]; None if no limit spares any.
 
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
-    return cluster.memo("spared pods", partial(_spared, cluster))
+    return _spared(cluster)
 
 
 def _spared(cluster: Cluster) -> Bools | None:

@@ -12,9 +12,9 @@ preemptor's node; KEP-6012, "Integration with workload-aware preemption".
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING
 
+from ..index.caches import Dependency, cached
 from .composites import above
 from .groups import groups
 from .queue_preemption import victim_class
@@ -30,26 +30,28 @@ def evicted_with(cluster: Cluster, group: Group) -> Group | None:
     return whole[-1] if whole else None
 
 
+@cached(Dependency.STRUCTURE)
 def units(cluster: Cluster) -> tuple[Group, ...]:
     """Return the groups and composite groups whose running pods are evicted all together or not at all."""
-    return cluster.memo("eviction units", partial(_units, cluster))
+    return _units(cluster)
 
 
 def unit_group(cluster: Cluster, i: int) -> Group | None:
     """Return the group that a running pod is evicted with, None if it is evicted by itself."""
-    return cluster.memo("unit of pod", partial(_by_pod, cluster)).get(i)
+    return _by_pod(cluster).get(i)
 
 
 def preemptor_nodes(cluster: Cluster, i: int) -> tuple[int, ...]:
     """Return the nodes on which a newly scheduled pod may preempt a running pod, in index order."""
     if victim_class(cluster, i):
-        return cluster.memo("all nodes", lambda: tuple(range(cluster.n_nodes)))
+        return _all_nodes(cluster)
     group = unit_group(cluster, i)
     if group is None:
         return (cluster.pods[i].initial_node,)
-    return cluster.memo(("nodes of unit", group.index), partial(_nodes_of, cluster, group))
+    return _nodes_of(cluster, group)
 
 
+@cached(Dependency.STRUCTURE, key=lambda _cluster, group: group.index)
 def _nodes_of(cluster: Cluster, group: Group) -> tuple[int, ...]:
     return tuple(sorted({cluster.pods[i].initial_node for i in group.unit}))
 
@@ -59,5 +61,11 @@ def _units(cluster: Cluster) -> tuple[Group, ...]:
     return tuple(unit for unit in found.values() if unit.unit)
 
 
+@cached(Dependency.STRUCTURE)
 def _by_pod(cluster: Cluster) -> dict[int, Group]:
     return {i: unit for unit in units(cluster) for i in unit.unit}
+
+
+@cached(Dependency.NODES)
+def _all_nodes(cluster: Cluster) -> tuple[int, ...]:
+    return tuple(range(cluster.n_nodes))

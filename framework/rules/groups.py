@@ -13,11 +13,11 @@ Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugin
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
 from ..definitions.workload_cycles import V1_37, WorkloadCycle
+from ..index.caches import Dependency, cached
 from ..index.group_names import GroupName, group_name
 from ..index.queue_order import queue_key
 from .hierarchy import hierarchy, knows_trees
@@ -128,14 +128,15 @@ class _Rules(NamedTuple):
     version: str
 
 
+@cached(Dependency.PODS)
 def groups(cluster: "Cluster") -> tuple[Group, ...]:
     """Return the groups of a cluster in the order of their first members; empty with GenericWorkload off."""
-    return cluster.memo("groups", partial(_read, cluster))
+    return _read(cluster)
 
 
 def group_of(cluster: "Cluster", i: int) -> Group | None:
     """Return the group that pod i names, None if it names none."""
-    number = cluster.memo("group of pod", partial(_by_member, cluster)).get(i)
+    number = _by_member(cluster).get(i)
     return None if number is None else groups(cluster)[number]
 
 
@@ -154,6 +155,7 @@ def required_keys(cluster: "Cluster", spec: GroupSpec) -> tuple[str, ...]:
     return _keys(_topology(cluster, spec), "Required")
 
 
+@cached(Dependency.PODS)
 def _by_member(cluster: "Cluster") -> dict[int, int]:
     return {i: group.index for group in groups(cluster) for i in group.members}
 

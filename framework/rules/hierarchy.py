@@ -13,13 +13,13 @@ plugins/gangscheduling (1.37).
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes.features import SINCE, FeatureGates
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PodGroupSpec
 from ...models.snapshot import Snapshot
 from ...models.validation.scheduling import MOST_LEVELS
+from ..index.caches import Dependency, cached
 from ..index.group_names import parent_of
 
 if TYPE_CHECKING:
@@ -149,9 +149,10 @@ def knows_trees(gates: FeatureGates) -> bool:
     return all(gates.enabled(gate) for gate in (_GATE, "GangScheduling"))
 
 
+@cached(Dependency.STRUCTURE)
 def hierarchy(cluster: "Cluster") -> Hierarchy | None:
     """Return the trees of a cluster. A scheduler without trees has only the translated ones, or None."""
-    return cluster.memo("group hierarchy", partial(_read, cluster))
+    return _read(cluster)
 
 
 def overlooked_parents(snapshot: Snapshot) -> list[str]:

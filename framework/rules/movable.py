@@ -21,6 +21,7 @@ from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
+from ..index.caches import Dependency, cached
 from .eviction_budgets import covering
 from .eviction_units import units
 from .protection import do_not_disrupt, local_data
@@ -184,12 +185,14 @@ def quota_limits(cluster: Cluster, moved: Iterable[int]) -> list[QuotaLimit]:
     return list(factory.quotas.limits({i: (pod, factory.replacement(pod)) for i, pod in pods.items()}))
 
 
+@cached(Dependency.INPUT)
 def _factory(cluster: Cluster) -> PodFactory:
-    return cluster.memo("pod factory", lambda: PodFactory(cluster.snapshot))
+    return PodFactory(cluster.snapshot)
 
 
+@cached(Dependency.INPUT)
 def _restarts(cluster: Cluster) -> Restarts:
-    return cluster.memo("restarts", lambda: restarts_of(cluster.snapshot))
+    return restarts_of(cluster.snapshot)
 
 
 def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
@@ -198,10 +201,8 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
     pod, annotations = info.pod, info.pod.metadata.annotations
     if is_daemon(pod) or is_mirror(pod):
         return "daemon" if is_daemon(pod) else "mirror"
-    snapshot, volumes, factory = cluster.snapshot, local_data(pod), _factory(cluster)
-    kinds = cluster.memo("workload kinds", lambda: KindTable(snapshot.custom_resources))
-    workers = cluster.memo("finished queue workers", lambda: finished_queue_workers(snapshot, factory.owners))
-    waiting = cluster.memo("unready predecessors", lambda: unready_predecessors(snapshot, factory.owners))
+    volumes, factory = local_data(pod), _factory(cluster)
+    kinds, workers, waiting = _workload_kinds(cluster), _finished_workers(cluster), _behind_unready(cluster)
     template, owner = factory.owners.template(pod), factory.owners.of(pod)
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     heeded = not options.ignore_annotations
@@ -228,3 +229,18 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
     if len(covering(cluster, i)) > 1 and not ignores_budgets(pod):
         return "several-budgets"
     return "not-admitted" if factory.rejects_replacement(pod) else None
+
+
+@cached(Dependency.INPUT)
+def _workload_kinds(cluster: Cluster) -> KindTable:
+    return KindTable(cluster.snapshot.custom_resources)
+
+
+@cached(Dependency.INPUT)
+def _finished_workers(cluster: Cluster) -> Container[str]:
+    return finished_queue_workers(cluster.snapshot, _factory(cluster).owners)
+
+
+@cached(Dependency.INPUT)
+def _behind_unready(cluster: Cluster) -> Container[str]:
+    return unready_predecessors(cluster.snapshot, _factory(cluster).owners)

@@ -16,6 +16,7 @@ from ...models.kubernetes.label_selectors import CompiledSelector, requirement
 from ...models.kubernetes.pod import TopologySpreadConstraint
 from ..definitions import names
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.fallback import falls_back
 from ..index.matchers import Matcher
 from ..index.node_selection import required_mask
@@ -129,6 +130,7 @@ def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
     return cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
 
 
+@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].but_claims)
 def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return all constraints of pod i in the order written: its own, or its profile's defaults.
 
@@ -136,22 +138,18 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     selectors of the pod's services and its controller; if that selector is empty, there are none.
     """
     info = cluster.pods[i]
-
-    def parse() -> tuple[SpreadConstraint, ...]:
-        args = _args(cluster, info)
-        if args is None:
-            return ()
-        own = info.pod.spec.topology_spread_constraints
-        if own:
-            return tuple(_parse(c, index, info, cluster.gates) for index, c in enumerate(own))
-        if info.default_selector.is_empty:
-            return ()
-        defaults = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
-        return tuple(
-            _parse(c, index, info, cluster.gates, info.default_selector) for index, c in enumerate(defaults)
-        )
-
-    return cluster.memo(("spread", info.but_claims), parse)
+    args = _args(cluster, info)
+    if args is None:
+        return ()
+    own = info.pod.spec.topology_spread_constraints
+    if own:
+        return tuple(_parse(c, index, info, cluster.gates) for index, c in enumerate(own))
+    if info.default_selector.is_empty:
+        return ()
+    defaults = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
+    return tuple(
+        _parse(c, index, info, cluster.gates, info.default_selector) for index, c in enumerate(defaults)
+    )
 
 
 def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
@@ -192,17 +190,14 @@ def requires_all_keys(cluster: "Cluster", i: int) -> bool:
     return bool(own) or args is None or args.defaulting_type != "System"
 
 
+@cached(Dependency.NODES, key=lambda _cluster, constraints: tuple([c.topology_key for c in constraints]))
 def nodes_with_keys(cluster: "Cluster", constraints: tuple[SpreadConstraint, ...]) -> Bools:
     """Return which nodes have the labels of all these constraints; bool[N], shared."""
     keys = tuple(dict.fromkeys(c.topology_key for c in constraints))
-
-    def judge() -> Bools:
-        mask = np.ones(cluster.n_nodes, dtype=np.bool_)
-        for key in keys:
-            mask &= cluster.domains(key).present
-        return mask
-
-    return cluster.memo(("nodes with keys", keys), judge)
+    mask = np.ones(cluster.n_nodes, dtype=np.bool_)
+    for key in keys:
+        mask &= cluster.domains(key).present
+    return mask
 
 
 def policy_mask(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
@@ -218,6 +213,10 @@ def policy_mask(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Boo
     return mask
 
 
+@cached(
+    Dependency.NODES | Dependency.TAINTS,
+    key=lambda cluster, i, constraint: (cluster.pods[i].but_claims, constraint.index),
+)
 def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
     """Return which nodes take part in the count of one of pod i's DoNotSchedule constraints.
 
@@ -232,10 +231,7 @@ def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> 
         keyed = tuple(c for c in constraints_of(cluster, i) if c.when == HARD)
     else:
         keyed = hard_constraints(cluster, i)
-    return cluster.memo(
-        ("eligible", cluster.pods[i].but_claims, constraint.index),
-        lambda: cluster.arrays.shared(nodes_with_keys(cluster, keyed) & policy_mask(cluster, i, constraint)),
-    )
+    return cluster.arrays.shared(nodes_with_keys(cluster, keyed) & policy_mask(cluster, i, constraint))
 
 
 def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple[Hashable, ...]:
@@ -244,8 +240,7 @@ def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple
     That is: equal namespace, topology key, effective selector, maxSkew, minDomains and eligible nodes.
     """
     eligible = eligible_nodes(cluster, i, constraint)
-    # Equal masks are one object, which the entry keeps alive.
-    _, nodes = cluster.memo(("eligible as bytes", id(eligible)), lambda: (eligible, eligible.tobytes()))
+    _, nodes = _mask_bytes(cluster, eligible)
     return (
         constraint.namespace,
         constraint.topology_key,
@@ -276,3 +271,9 @@ def spread_matches(cluster: "Cluster", constraint: SpreadConstraint, i: int, j: 
         and other.namespace == cluster.pods[i].namespace
         and selector.matches(other.labels)
     )
+
+
+@cached(Dependency.STRUCTURE, key=lambda _cluster, mask: id(mask))
+def _mask_bytes(cluster: "Cluster", mask: Bools) -> tuple[Bools, bytes]:
+    """Return a shared mask and its bytes. Holding the mask keeps its id, the cache key, valid."""
+    return mask, mask.tobytes()

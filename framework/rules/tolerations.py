@@ -7,17 +7,15 @@ import numpy as np
 
 from ...models.kubernetes.pod import Toleration
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.cluster import Cluster
 from ..index.taints import first_untolerated
 
 
+@cached(Dependency.NODES | Dependency.TAINTS)
 def tolerated_mask(cluster: Cluster, tolerations: tuple[Toleration, ...]) -> Bools:
     """Which nodes have no untolerated NoSchedule or NoExecute taint; bool[N], shared."""
-
-    def judge() -> Bools:
-        classes = cluster.taints
-        found = [first_untolerated(t, tolerations, cluster.gates) for t in classes.lists]
-        clean = np.array([taint is None for taint in found], dtype=np.bool_)
-        return clean[classes.of_node]
-
-    return cluster.memo(("tolerated", tolerations), judge)
+    classes = cluster.taints
+    found = [first_untolerated(t, tolerations, cluster.gates) for t in classes.lists]
+    clean = np.array([taint is None for taint in found], dtype=np.bool_)
+    return clean[classes.of_node]

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..index.caches import Dependency, cached
 from .budgets import charged_budgets
 
 if TYPE_CHECKING:
@@ -24,21 +25,18 @@ def belonging_level(levels: Sequence[int], priority: int, guard: int | None = No
     return min(above) if above else None
 
 
+@cached(Dependency.STRUCTURE)
 def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
     """Priority level -> victim priorities that may belong to it, from the highest down; shared.
 
     A pod of the round counts as well: greedy may evict what it bound. Guarded pods under a budget may belong
     to two levels; all of the input count, so that every part of a round has the same tiers.
     """
-
-    def find() -> dict[int, list[int]]:
-        levels = cluster.levels
-        found = {(belonging_level(levels, priority), priority) for priority in cluster.priorities}
-        found |= {
-            (belonging_level(levels, info.priority, info.guard), info.priority)
-            for info in cluster.pods
-            if info.guard is not None and charged_budgets(cluster, info.index)
-        }
-        return {level: sorted((q for at, q in found if at == level), reverse=True) for level in levels}
-
-    return cluster.memo("victim priorities", find)
+    levels = cluster.levels
+    found = {(belonging_level(levels, priority), priority) for priority in cluster.priorities}
+    found |= {
+        (belonging_level(levels, info.priority, info.guard), info.priority)
+        for info in cluster.pods
+        if info.guard is not None and charged_budgets(cluster, info.index)
+    }
+    return {level: sorted((q for at, q in found if at == level), reverse=True) for level in levels}

@@ -10,7 +10,9 @@ from ..cycle.cycle import Cycle, run_post_filter, schedule_one
 from ..cycle.equivalent_pods import kind_of
 from ..cycle.runtime import framework_for
 from ..definitions import names
+from ..definitions.arrays import Ints
 from ..definitions.message import NO_NODES, fit_error
+from ..index.caches import Dependency, cached
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group
 from ..workload.reasons import Reason, reasons_of_group
@@ -66,7 +68,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     if not cluster.n_nodes:
         return Diagnosis(NO_NODES)
     # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
-    known: dict[Hashable, tuple[_Moment, Diagnosis]] = cluster.memo("diagnoses", dict)
+    known = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
     for kind in (kind_of(cluster, state, i), info.cls):
         moment, diagnosis = known.get((kind, nominated), (None, None))
@@ -86,7 +88,7 @@ def _moment(state: "State") -> _Moment:
 
 def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
     """Return why a group's members are not placed, judged once for each state."""
-    known: dict[int, tuple[_Moment, dict[int, Reason]]] = cluster.memo("reasons of groups", dict)
+    known = _latest_group_reasons(cluster)
     moment, found = known.get(group.index, (None, {}))
     if moment != _moment(state):
         found = reasons_of_group(cluster, state, group, _spent(cluster, state))
@@ -96,11 +98,11 @@ def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reas
 
 def _spent(cluster: "Cluster", state: "State") -> Ledger:
     """Return the budgets after charging the pods that are gone; shared, and not to be charged further."""
-    latest: dict[int, Ledger] = cluster.memo("spent budgets", dict)
+    latest = _latest_ledger(cluster)
     if state.version not in latest:
         latest.clear()
         ledger = latest[state.version] = Ledger(cluster)
-        bound = cluster.memo("bound pods", lambda: np.array(cluster.bound, dtype=np.int64))
+        bound = _bound_pods(cluster)
         gone = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
         ledger.pay(gone)
         ledger.count(gone)
@@ -135,3 +137,23 @@ def _words(framework: "Framework", state: "State", i: int, result: "FilterResult
         cycle = Cycle(i, result)
         run_post_filter(framework, state, cycle, _spent(cluster, state))
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)
+
+
+@cached(Dependency.STRUCTURE)
+def _latest_diagnoses(cluster: "Cluster") -> "dict[Hashable, tuple[_Moment, Diagnosis]]":
+    return {}
+
+
+@cached(Dependency.STRUCTURE)
+def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_Moment, dict[int, Reason]]]:
+    return {}
+
+
+@cached(Dependency.STRUCTURE)
+def _latest_ledger(cluster: "Cluster") -> dict[int, Ledger]:
+    return {}
+
+
+@cached(Dependency.STRUCTURE)
+def _bound_pods(cluster: "Cluster") -> Ints:
+    return np.array(cluster.bound, dtype=np.int64)

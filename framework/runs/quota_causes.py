@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_by_nodes, charges_on, is_charged
 from ..plugins.queue_quota import shortfall
 from ..rules.composites import gang_of
@@ -26,9 +26,10 @@ def starting_with(cluster: Cluster, i: int) -> list[int]:
     """Return the fewest pending pods of each group of pod i's gang, or the pod if it has no gang."""
     if (gang := gang_of(cluster, i)) is None:
         return [i]
-    return list(cluster.memo("minimum of gangs", partial(_gang_minima, cluster)).get(gang) or [i])
+    return list(_gang_minima(cluster).get(gang) or [i])
 
 
+@cached(Dependency.STRUCTURE)
 def _gang_minima(cluster: Cluster) -> dict[int, list[int]]:
     minima: dict[int, list[int]] = {}
     members = {g.index: (g, j) for j in cluster.pending if (g := group_of(cluster, j))}

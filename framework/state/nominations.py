@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from ..definitions.arrays import Ints
+from ..index.caches import Dependency, cached
 from .dirty_nodes import DirtyNodes
 
 if TYPE_CHECKING:
@@ -81,9 +82,7 @@ class Nominations:
         self.node_of: dict[int, int] = {}
         self._on: dict[int, tuple[int, ...]] = {}
         self._at: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
-        self._priorities: Ints = cluster.memo(
-            "pod priorities", lambda: np.array([info.priority for info in cluster.pods], dtype=np.int64)
-        )
+        self._priorities = _pod_priorities(cluster)
         self._expected: dict[int, Expected] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
@@ -195,3 +194,8 @@ class Nominations:
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()
         return other
+
+
+@cached(Dependency.PODS)
+def _pod_priorities(cluster: "Cluster") -> Ints:
+    return np.array([info.priority for info in cluster.pods], dtype=np.int64)

@@ -14,6 +14,7 @@ import numpy as np
 
 from ...models.quota_tree import QuotaUsage
 from ..dra.state import ClaimState
+from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged
 from ..volumes.state import VolumeState
 from .counters import Counters
@@ -139,7 +140,7 @@ class State:
         nominations : bool
             Whether pending pods keep the nominated node of the input (where it exists), as in greedy cycles.
         """
-        state = cluster.memo(("state of the input", id(cls)), lambda: cls._of_input(cluster)).copy()
+        state = _input_state(cluster, cls).copy()
         if nominations:
             for i in cluster.pending:
                 name = cluster.pods[i].nominated
@@ -365,3 +366,8 @@ class State:
         for i in self.nominated:
             other.withdraw(i)
         return other
+
+
+@cached(Dependency.STRUCTURE)
+def _input_state(cluster: Cluster, state_type: type[State]) -> State:
+    return state_type._of_input(cluster)  # noqa: SLF001

@@ -16,6 +16,7 @@ import numpy as np
 
 from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
 from ..definitions.arrays import Bools, Ints
+from ..index.caches import Dependency, cached
 from .migration import PLUGINS, counts_on, handle_of, plugin_of
 from .pod_volumes import belongs_to, uses_of
 from .storage import storage_of
@@ -236,6 +237,7 @@ def _has(node: CSINode, driver: str) -> bool:
     return any(item.name == driver for item in node.spec.drivers)
 
 
+@cached(Dependency.STRUCTURE)
 def attachments_of(cluster: "Cluster") -> Attachments:
     """Return the volume limits of a cluster's nodes and the volumes of its pods."""
-    return cluster.memo("attachments", lambda: Attachments(cluster))
+    return Attachments(cluster)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from ..index.caches import Dependency, cached
 from .assumed import Assumed, Shelf
 from .claims import ANY_NODE, MISSING, PodClaims, Unbound, claims_of
 from .provisioning import NO_SPACE, NOWHERE, provisioning
@@ -193,6 +194,7 @@ class Binder:
         return best
 
 
+@cached(Dependency.STRUCTURE)
 def binder_of(cluster: "Cluster") -> Binder:
     """Return the binder of a cluster."""
-    return cluster.memo("volume binder", lambda: Binder(cluster))
+    return Binder(cluster)

@@ -11,6 +11,7 @@ import numpy as np
 from ...models.kubernetes.annotations import SELECTED_NODE
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from .attachments import attachments_of
 from .migration import PLUGINS, announces, plugin_of, translated_affinity
 from .pod_volumes import ClaimUse, belongs_to, uses_of
@@ -156,9 +157,10 @@ class Claims:
         )
 
 
+@cached(Dependency.STRUCTURE)
 def claims_of(cluster: "Cluster") -> Claims:
     """Return the claims of a cluster's pods."""
-    return cluster.memo("pod claims", lambda: Claims(cluster))
+    return Claims(cluster)
 
 
 def not_found(name: str) -> str:

@@ -11,6 +11,7 @@ import numpy as np
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..definitions.arrays import Bools, Ints
+from ..index.caches import Dependency, cached
 from .disks import Disk, disks
 from .migration import PLUGINS, handle_of, plugin_of
 
@@ -81,32 +82,27 @@ class Uses:
         return self.pods.get(i, NOTHING)
 
 
+@cached(Dependency.PODS)
 def with_volumes(cluster: "Cluster") -> Bools:
     """Return which pods have volumes that affect scheduling; bool[P], shared."""
-
-    def judge() -> Bools:
-        mask = np.zeros(len(cluster.pods), dtype=np.bool_)
-        mask[list(uses_of(cluster).pods)] = True
-        return mask
-
-    return cluster.memo("pods with volumes", judge)
+    mask = np.zeros(len(cluster.pods), dtype=np.bool_)
+    mask[list(uses_of(cluster).pods)] = True
+    return mask
 
 
+@cached(Dependency.PODS)
 def volume_counts(cluster: "Cluster") -> Ints:
     """Return the number of claims and in-tree volumes of each pod; int64[P], shared."""
-
-    def count() -> Ints:
-        counts: Ints = np.zeros(len(cluster.pods), dtype=np.int64)
-        for i, volumes in uses_of(cluster).pods.items():
-            counts[i] = len(volumes.claims) + len(volumes.inline)
-        return counts
-
-    return cluster.memo("volume counts", count)
+    counts: Ints = np.zeros(len(cluster.pods), dtype=np.int64)
+    for i, volumes in uses_of(cluster).pods.items():
+        counts[i] = len(volumes.claims) + len(volumes.inline)
+    return counts
 
 
+@cached(Dependency.PODS)
 def uses_of(cluster: "Cluster") -> Uses:
     """Return the volumes that each pod of a cluster uses."""
-    return cluster.memo("volume uses", lambda: Uses(cluster.pods))
+    return Uses(cluster.pods)
 
 
 def volumes_of_pod(pod: Pod) -> PodVolumes:

@@ -20,6 +20,7 @@ from ...models.kubernetes.label_selectors import (
 from ...models.kubernetes.quantity import unit_ceil
 from ...models.kubernetes.storage import StorageClass
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.node_selection import requirement_mask, selector_mask
 from .storage import NO_PROVISIONER, Storage, storage_of
 from .unbound_volumes import Wish
@@ -33,6 +34,7 @@ NO_SPACE: Final = 4
 """The driver has too little free storage for the node."""
 
 
+@cached(Dependency.STRUCTURE)
 def provisioning(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
     """Return on which nodes a volume can be provisioned for a claim.
 
@@ -41,7 +43,7 @@ def provisioning(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
     uint8[N], shared
         0 if it can, else `NOWHERE` or `NO_SPACE`.
     """
-    return cluster.memo(("provisioning", wish), lambda: _judge(cluster, wish))
+    return _judge(cluster, wish)
 
 
 def _judge(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
@@ -78,22 +80,19 @@ def _enough(cluster: "Cluster", storage: Storage, found: StorageClass, wish: Wis
     return mask
 
 
+@cached(Dependency.STRUCTURE)
 def reported_capacity(cluster: "Cluster", wish: Wish) -> dict[int, int]:
     """Return, by node, the bytes of the first CSIStorageCapacity that is large enough for a claim."""
-
-    def read() -> dict[int, int]:
-        storage, size = storage_of(cluster), unit_ceil(wish.size)
-        found: dict[int, int] = {}
-        if not wish.sized or not storage.drivers.get(storage.classes[wish.storage_class].provisioner):
-            return found
-        for item in reversed(storage.capacities.get(wish.storage_class, [])):
-            limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
-            if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:
-                nodes = np.flatnonzero(_selected(cluster, item.node_topology.compiled)).tolist()
-                found |= dict.fromkeys(nodes, unit_ceil(item.capacity or limit))
+    storage, size = storage_of(cluster), unit_ceil(wish.size)
+    found: dict[int, int] = {}
+    if not wish.sized or not storage.drivers.get(storage.classes[wish.storage_class].provisioner):
         return found
-
-    return cluster.memo(("reported capacity", wish), read)
+    for item in reversed(storage.capacities.get(wish.storage_class, [])):
+        limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
+        if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:
+            nodes = np.flatnonzero(_selected(cluster, item.node_topology.compiled)).tolist()
+            found |= dict.fromkeys(nodes, unit_ceil(item.capacity or limit))
+    return found
 
 
 def _selected(cluster: "Cluster", selector: CompiledSelector) -> Bools:

@@ -17,6 +17,7 @@ from ...models.kubernetes.storage import (
     StorageClass,
 )
 from ..definitions.arrays import Bools
+from ..index.caches import Dependency, cached
 from ..index.node_selection import requirement_mask, selector_mask
 
 if TYPE_CHECKING:
@@ -92,9 +93,10 @@ class Storage:
         return mask
 
 
+@cached(Dependency.STRUCTURE)
 def storage_of(cluster: "Cluster") -> Storage:
     """Return the storage objects of a cluster."""
-    return cluster.memo("storage", lambda: Storage(cluster))
+    return Storage(cluster)
 
 
 def class_of_volume(volume: PersistentVolume) -> str:
@@ -117,23 +119,20 @@ def capacity_of(volume: PersistentVolume) -> Quantity:
     return volume.spec.capacity.get("storage", _ZERO)
 
 
+@cached(Dependency.NODES)
 def reachable(cluster: "Cluster", selector: "CompiledNodeSelector | None") -> Bools:
     """Return which nodes a volume's node affinity takes; bool[N], shared between equal affinities.
 
     Only labels are compared: upstream passes a node without a name, which ignores conditions on fields.
     """
     if selector is None:
-        return cluster.memo("every node", lambda: np.ones(cluster.n_nodes, dtype=np.bool_))
+        return np.ones(cluster.n_nodes, dtype=np.bool_)
     if not any(term.fields for term in selector.terms):
         return selector_mask(cluster, selector)
-
-    def judge() -> Bools:
-        mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-        for term in selector.terms:
-            mask |= _labels_only(cluster, term)
-        return mask
-
-    return cluster.memo(("volume's nodes", selector), judge)
+    mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    for term in selector.terms:
+        mask |= _labels_only(cluster, term)
+    return mask
 
 
 def _labels_only(cluster: "Cluster", term: "CompiledTerm") -> Bools:

@@ -14,6 +14,7 @@ import numpy as np
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.quantity import Quantity
 from ...models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
+from ..index.caches import Dependency, cached
 from .storage import Storage, capacity_of, class_of_volume, requested, storage_of
 
 if TYPE_CHECKING:
@@ -142,6 +143,7 @@ class Offers:
         return None
 
 
+@cached(Dependency.STRUCTURE)
 def offers_of(cluster: "Cluster") -> Offers:
     """Return the unbound volumes of a cluster."""
-    return cluster.memo("volume offers", lambda: Offers(cluster))
+    return Offers(cluster)

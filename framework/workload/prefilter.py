@@ -20,6 +20,7 @@ from ..dra.claims import ClaimSpec, Request
 from ..dra.extended import mapped_resources
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
+from ..index.caches import Dependency, cached
 from ..plugins.node_resources_fit import wanted_room
 from .placement import Placement, PodGroupInfo
 
@@ -68,7 +69,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
     claims = state.claims
     if index is None or claims is None or any(device.shared for device in index.inventory.devices):
         return None
-    homes = cluster.memo("homes of devices", lambda: _homes(cluster, index))
+    homes = _homes(cluster, index)
     free = np.zeros(cluster.n_nodes + 1, dtype=np.int64)
     for identity, home in homes.items():
         if not claims.in_use(identity):
@@ -77,6 +78,7 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
     return found
 
 
+@cached(Dependency.STRUCTURE, key=lambda _cluster, _index: None)
 def _homes(cluster: "Cluster", index: DeviceIndex) -> dict[int, int]:
     """Return the node of each device, -1 if several nodes may reach it."""
     homes: dict[int, int] = {}

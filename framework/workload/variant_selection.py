@@ -1,10 +1,10 @@
 """The workload cycle variant and plugins that a profile selects."""
 
-from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from ...models.kubernetes.config import GangSchedulingArgs, KubeSchedulerConfiguration, NodeResourcesFitArgs
 from ..definitions import names, workload_cycles
+from ..index.caches import Dependency, cached
 from .bin_packing import PlacementBinPacking
 from .dra_test import DRATestPlugin
 from .interfaces import PlacementGenerator, PlacementScorer, PlacementState
@@ -20,16 +20,18 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
 def variant_for(cluster: "Cluster", i: int) -> WorkloadCycleVariant:
     """Return the text of the workload cycle that pod i's profile follows."""
     scheduler = cluster.pods[i].scheduler
-    return cluster.memo(("workload cycle", scheduler), partial(_make, cluster, scheduler))
+    return _make(cluster, scheduler)
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
 def variant_of_trees(cluster: "Cluster", i: int) -> V1_37:
     """Return the text by which a tree of groups with pod i is scheduled: only that of 1.37 knows trees."""
     scheduler = cluster.pods[i].scheduler
-    return cluster.memo(("workload cycle of trees", scheduler), partial(_v1_37, cluster, scheduler))
+    return _v1_37(cluster, scheduler)
 
 
 def _make(cluster: "Cluster", scheduler: str) -> WorkloadCycleVariant:

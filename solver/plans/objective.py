@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ...framework.dra.ranks import first_available_ranks
+from ...framework.index.caches import Dependency, cached
 from ...framework.planning.measures.group_preferences import (
     desired_count_shortfall,
     preferred_topology_excess,
@@ -140,14 +141,11 @@ def valuate(
     )
 
 
+@cached(Dependency.STRUCTURE)
 def _prefers_topology(cluster: Cluster) -> bool:
     """Whether the round has the tier: some group with a preferred key may gain a member."""
-
-    def look() -> bool:
-        coming = frozenset(cluster.round)
-        return any(g.preferred_keys and not coming.isdisjoint(g.members) for g in groups(cluster))
-
-    return cluster.memo("prefers topology", look)
+    coming = frozenset(cluster.round)
+    return any(g.preferred_keys and not coming.isdisjoint(g.members) for g in groups(cluster))
 
 
 def end_state(cluster: Cluster, outcome: Outcome) -> State:

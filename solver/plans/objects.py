@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ...framework.dra.index import claim_keys, device_index
+from ...framework.index.caches import Dependency, cached
 from ...framework.rules.eviction_budgets import covering
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...framework.volumes.pod_volumes import uses_of
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
     from ...framework.state.state import State
+    from ...models.kubernetes.scheduling import PodGroup
     from ...models.plan import Step
 
 EXTENDED = "-extended-resources"
@@ -140,7 +142,7 @@ def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation
         return ()
     pod = cluster.pods[i].pod
     own = [key for key in (f"{pod.key}{EXTENDED}",) if key in allocations]
-    groups = cluster.memo("pod groups by key", lambda: {g.key: g for g in cluster.snapshot.pod_groups})
+    groups = _pod_groups_by_key(cluster)
     found = []
     for key, consumer in index.consumers_of(i, own):
         if isinstance(consumer, int):
@@ -214,3 +216,8 @@ def _claims(
 def _served_version(cluster: Cluster) -> Any:
     """Return the version in which the cluster's slices are served."""
     return next(iter(cluster.snapshot.resource_slices)).api_version
+
+
+@cached(Dependency.INPUT)
+def _pod_groups_by_key(cluster: Cluster) -> dict[str, PodGroup]:
+    return {group.key: group for group in cluster.snapshot.pod_groups}

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...framework.index.caches import Dependency, cached
 from ...models import tiers
 from ..arrays.costs import build_costs
 from ..arrays.decoding import assignment_of, decode
@@ -61,9 +62,10 @@ def array_model(problem: Problem) -> ArrayModel | None:
     return problem.memo("array model", build)
 
 
+@cached(Dependency.STRUCTURE)
 def kept_relaxations(cluster: Cluster) -> list[NodeRelaxation]:
     """Return the list in which a search leaves its relaxation for the certifier, which takes it out."""
-    return cluster.memo("kept relaxations", list)
+    return []
 
 
 def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline) -> LocalSearch | None:

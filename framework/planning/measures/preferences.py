@@ -10,6 +10,7 @@ import numpy as np
 
 from ...cycle.runtime import framework_for
 from ...definitions import names
+from ...index.caches import Dependency, cached
 from ...index.cluster import Cluster
 from ...rules.affinity import matches_incoming, preferred_affinity, preferred_anti_affinity
 from ...rules.spread import SpreadConstraint, soft_constraints
@@ -82,20 +83,17 @@ def most_points(cluster: Cluster) -> int:
     return total
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].but_claims)
 def static_points(cluster: Cluster, i: int) -> Ints:
     """Points of the criteria that look at nodes alone: int64[N], shared."""
     framework = framework_for(cluster, i)
-
-    def judge() -> Ints:
-        every = np.arange(cluster.n_nodes, dtype=np.int64)
-        points = np.zeros(cluster.n_nodes, dtype=np.int64)
-        for name, factor in _STATIC_POINTS.items():
-            weight = plugin_weight(cluster, i, name)
-            if weight:
-                points += factor * weight * framework.raw_score(name, i, every)
-        return points
-
-    return cluster.memo(("static points", cluster.pods[i].but_claims), judge)
+    every = np.arange(cluster.n_nodes, dtype=np.int64)
+    points = np.zeros(cluster.n_nodes, dtype=np.int64)
+    for name, factor in _STATIC_POINTS.items():
+        weight = plugin_weight(cluster, i, name)
+        if weight:
+            points += factor * weight * framework.raw_score(name, i, every)
+    return points
 
 
 def plugin_weight(cluster: Cluster, i: int, plugin: str) -> int:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 import numpy.typing as npt
 
+from ...index.caches import Dependency, cached
 from ...rules.spread import (
     SpreadConstraint,
     constraints_of,
@@ -91,18 +92,15 @@ def excess(
     return total
 
 
+@cached(Dependency.STRUCTURE)
 def running_constraints(cluster: Cluster) -> list[tuple[int, SpreadConstraint]]:
     """Return the distinct constraints, hard or soft, that running pods declare; each with one such pod."""
-
-    def gather() -> list[tuple[int, SpreadConstraint]]:
-        distinct: dict[Hashable, tuple[int, SpreadConstraint]] = {}
-        for i in cluster.bound:
-            if cluster.pods[i].pod.spec.topology_spread_constraints and not cluster.pods[i].terminating:
-                for constraint in constraints_of(cluster, i):
-                    distinct.setdefault(group_key(cluster, i, constraint), (i, constraint))
-        return list(distinct.values())
-
-    return cluster.memo("running constraints", gather)
+    distinct: dict[Hashable, tuple[int, SpreadConstraint]] = {}
+    for i in cluster.bound:
+        if cluster.pods[i].pod.spec.topology_spread_constraints and not cluster.pods[i].terminating:
+            for constraint in constraints_of(cluster, i):
+                distinct.setdefault(group_key(cluster, i, constraint), (i, constraint))
+    return list(distinct.values())
 
 
 def total_excess(cluster: Cluster, state: State) -> int:
@@ -121,14 +119,18 @@ def price_without_key(cluster: Cluster, pod: int, constraint: SpreadConstraint) 
     """
     if not requires_all_keys(cluster, pod):
         return 0
+    return _price_without_key(cluster, pod, constraint)
 
-    def judge() -> int:
-        matcher = count_matcher(cluster, constraint)
-        pending = cluster.memo("pending pods", lambda: frozenset(cluster.pending))
-        selected = (
-            () if matcher is None else (cluster.pods[j] for j in cluster.matched_pods(matcher).tolist())
-        )
-        matching = sum(not p.terminating if p.initial_node >= 0 else p.index in pending for p in selected)
-        return 1 + max(0, matching - constraint.max_skew)
 
-    return cluster.memo(("price without key", group_key(cluster, pod, constraint)), judge)
+@cached(Dependency.STRUCTURE, key=group_key)
+def _price_without_key(cluster: Cluster, pod: int, constraint: SpreadConstraint) -> int:
+    matcher = count_matcher(cluster, constraint)
+    pending = _pending_pods(cluster)
+    selected = () if matcher is None else (cluster.pods[j] for j in cluster.matched_pods(matcher).tolist())
+    matching = sum(not p.terminating if p.initial_node >= 0 else p.index in pending for p in selected)
+    return 1 + max(0, matching - constraint.max_skew)
+
+
+@cached(Dependency.STRUCTURE)
+def _pending_pods(cluster: Cluster) -> frozenset[int]:
+    return frozenset(cluster.pending)

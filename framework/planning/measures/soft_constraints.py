@@ -10,6 +10,7 @@ import numpy as np
 from ....models.plan import UnmetSoftConstraints
 from ...cycle.runtime import framework_for
 from ...definitions import names
+from ...index.caches import Dependency, cached
 from ...rules.affinity import matches_incoming
 from ...rules.affinity_groups import term_matcher
 from .preferences import preferred_terms, schedule_anyway
@@ -24,16 +25,11 @@ if TYPE_CHECKING:
     from ...state.state import State
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, pod: cluster.pods[pod].but_claims)
 def has_soft_constraints(cluster: Cluster, pod: int) -> bool:
     """Whether a pod states a preference, or does not tolerate a PreferNoSchedule taint."""
-
-    def find() -> bool:
-        static = (
-            _raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION)
-        )
-        return bool(_own_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
-
-    return cluster.memo(("has soft constraints", cluster.pods[pod].but_claims), find)
+    static = (_raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION))
+    return bool(_own_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
 
 
 def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, int]) -> UnmetSoftConstraints:

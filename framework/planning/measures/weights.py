@@ -12,6 +12,7 @@ from ....models.errors import InputError, KubestowError
 from ...dra.extended import class_by_resource
 from ...dra.index import device_index
 from ...dra.pod_claims import ClaimProblem, PodClaims
+from ...index.caches import Dependency, cached
 from ...rules.groups import groups
 
 if TYPE_CHECKING:
@@ -40,9 +41,10 @@ class Weights:
     gangs: tuple[WeightedGang, ...] = ()
 
 
+@cached(Dependency.STRUCTURE)
 def weights_of(cluster: Cluster) -> Weights:
     """Return the weights of a round; raise KubestowError if its input does not define them."""
-    return cluster.memo("weights", lambda: _weights(cluster))
+    return _weights(cluster)
 
 
 def placed_weight(cluster: Cluster, placed: Collection[int]) -> Counter[str]:

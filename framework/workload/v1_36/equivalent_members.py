@@ -4,7 +4,6 @@ If members interact only through node capacity, the filling order is irrelevant 
 """
 
 from collections.abc import Hashable
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -16,6 +15,7 @@ from ...dra.index import device_index
 from ...dra.pod_claims import ClaimProblem
 from ...dra.repeated_allocation import Repeats
 from ...index.affinity import PodTerms
+from ...index.caches import Dependency, cached
 from ...index.signature import signature
 from ...plugins.dynamic_resources import DynamicResources
 from ...plugins.node_resources_fit import wanted_room
@@ -161,9 +161,10 @@ class Alike:
         return np.asarray(found)
 
 
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
 def _kind(cluster: "Cluster", i: int) -> Hashable | None:
     """Return a key that is equal for equivalent members; None if members interact in other ways."""
-    return cluster.memo(("kind of member", cluster.pods[i].cls), partial(_kind_of, cluster, i))
+    return _kind_of(cluster, i)
 
 
 def _kind_of(cluster: "Cluster", i: int) -> Hashable | None:

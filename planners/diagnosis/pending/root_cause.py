@@ -14,6 +14,7 @@ import numpy as np
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
+from ....framework.index.caches import Dependency, cached
 from ....framework.index.shortfalls import condition
 from ....framework.rules.composites import gang_of
 from ....framework.rules.groups import group_of
@@ -200,7 +201,7 @@ def _locations(cluster: Cluster, i: int) -> list[str]:
 
 def _empty_locations(cluster: Cluster, i: int) -> list[str]:
     """Return the locations of a pod's volumes in which the cluster has no node."""
-    known: dict[str, bool] = cluster.memo("locations with nodes", dict)
+    known = _has_nodes_by_location(cluster)
     places = []
     for volume in _bound_volumes(cluster, i):
         place = location_of(volume)
@@ -225,3 +226,8 @@ def _required_terms(cluster: Cluster, i: int) -> tuple[NodeSelectorTerm, ...]:
     affinity = cluster.pods[i].pod.spec.affinity
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     return required.node_selector_terms if required else ()
+
+
+@cached(Dependency.NODES)
+def _has_nodes_by_location(cluster: Cluster) -> dict[str, bool]:
+    return {}

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
+from ....framework.index.caches import Dependency, cached
 from ....framework.rules.budgets import budgets
 from ....framework.rules.groups import group_of
 from ....framework.rules.movable import movable
@@ -76,6 +77,11 @@ def _can_move(cluster: Cluster, state: State, v: int) -> bool:
     return (
         group_of(cluster, v) is None
         and any(selector <= node.metadata.labels.items() for node in others)
-        and v in cluster.memo("movable pods", lambda: frozenset(movable(cluster, MoveOptions()).pods))
+        and v in _movable_pods(cluster)
         and all(budget.allowed > 0 for budget in budgets(cluster) if budget.charges(cluster, v))
     )
+
+
+@cached(Dependency.STRUCTURE)
+def _movable_pods(cluster: Cluster) -> frozenset[int]:
+    return frozenset(movable(cluster, MoveOptions()).pods)

@@ -20,6 +20,7 @@ from kubestow.framework.workload.interfaces import PlacementGenerator, Placement
 from kubestow.framework.workload.placement import Placement
 from kubestow.framework.workload.proposal import Proposal
 from kubestow.framework.workload.v1_37 import V1_37
+from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.framework.workload.variants import Candidate
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import KubestowError
@@ -160,7 +161,7 @@ def plugins(log, *, refuse=()):
 def with_plugins(round_, log, **options):
     generator, state, scorer = (make(round_.cluster) for make in plugins(log, **options))
     form = Proposal(round_.cluster, [generator], [state], [scorer])
-    round_.cluster.memo(("workload cycle", "default-scheduler"), lambda: form)
+    round_.cluster.caches[variant_for] = {"default-scheduler": form}
     return form
 
 

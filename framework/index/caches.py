@@ -1,0 +1,106 @@
+"""Caches of values derived from a cluster, each of which declares what it depends on.
+
+A `Cluster` is immutable, except in a simulation (`simulation.live_cluster`). The simulation reports which
+parts of the cluster have changed, and `invalidate` drops the caches that depend on them.
+"""
+
+from collections.abc import Callable, Hashable
+from enum import Flag
+from functools import cached_property, wraps
+from typing import Any, Final, Protocol, TypeVar, TypeVarTuple, cast
+
+
+class Dependency(Flag):
+    """The parts of a cluster that can change. A cache that is updated in place need not declare the part."""
+
+    INPUT = 0
+    """Only objects that never change, such as PodDisruptionBudgets and DeviceClasses."""
+    NODES = 1
+    """The set and order of nodes, and everything about them except `TAINTS`."""
+    TAINTS = 2
+    """Cordons, and NoSchedule and NoExecute taints."""
+    PODS = 4
+    """The set of pods. A new pod always joins an existing class, so values by class do not depend on it."""
+    START_TIMES = 8
+    """The start times of pods."""
+    STRUCTURE = NODES | TAINTS | PODS
+    """Everything except start times: the safe choice for a value that does not order pods by age."""
+
+
+class CacheOwner(Protocol):
+    """An object that stores caches: a cluster."""
+
+    caches: dict[Hashable, Any]
+
+
+Owner = TypeVar("Owner", bound=CacheOwner)
+Arguments = TypeVarTuple("Arguments")
+T = TypeVar("T")
+
+# Integers, because operations on flags are slow and a simulation invalidates at most steps.
+_FUNCTIONS: Final[dict[Hashable, int]] = {}
+_ATTRIBUTES: Final[dict[str, int]] = {}
+
+
+def cached(
+    depends_on: Dependency, *, key: Callable[..., Hashable] | None = None
+) -> Callable[[Callable[[Owner, *Arguments], T]], Callable[[Owner, *Arguments], T]]:
+    """Cache a function whose first argument is a cluster. Its results are shared, and not copied.
+
+    Parameters
+    ----------
+    depends_on : Dependency
+        The parts whose change invalidates the results, including those that the function reads indirectly.
+    key : callable, optional
+        Maps all arguments to a cache key. By default, the key is the arguments after the cluster.
+    """
+
+    def decorate(compute: Callable[[Owner, *Arguments], T]) -> Callable[[Owner, *Arguments], T]:
+        def single(owner: Owner) -> Any:
+            try:
+                return owner.caches[wrapper]
+            except KeyError:
+                pass
+            value = owner.caches[wrapper] = cast("Callable[[Owner], T]", compute)(owner)
+            return value
+
+        def keyed(owner: Owner, *arguments: *Arguments) -> Any:
+            entry = arguments if key is None else key(owner, *arguments)
+            try:
+                return owner.caches[wrapper][entry]
+            except KeyError:
+                pass
+            value = compute(owner, *arguments)
+            owner.caches.setdefault(wrapper, {})[entry] = value
+            return value
+
+        lookup: Callable[..., Any] = single if compute.__code__.co_argcount == 1 else keyed
+        wrapper: Callable[..., Any] = wraps(compute)(lookup)
+        _FUNCTIONS[wrapper] = depends_on.value
+        return cast("Callable[[Owner, *Arguments], T]", wrapper)
+
+    return decorate
+
+
+def cached_attribute(depends_on: Dependency) -> Callable[[Callable[[Any], T]], cached_property[T]]:
+    """Declare a `cached_property` of a cluster that `invalidate` resets."""
+
+    def decorate(compute: Callable[[Any], T]) -> cached_property[T]:
+        _ATTRIBUTES[compute.__name__] = depends_on.value
+        return cached_property(compute)
+
+    return decorate
+
+
+def cached_values(owner: CacheOwner, function: Hashable) -> list[Any]:
+    """Return the results that a cached function of several arguments holds now."""
+    return list(owner.caches.get(function, {}).values())
+
+
+def invalidate(owner: CacheOwner, changed: Dependency) -> None:
+    """Drop the caches that depend on a changed part. A shallow copy of the owner keeps its own."""
+    mask = changed.value
+    owner.caches = {cache: value for cache, value in owner.caches.items() if not _FUNCTIONS[cache] & mask}
+    for name, dependencies in _ATTRIBUTES.items():
+        if dependencies & mask:
+            vars(owner).pop(name, None)
