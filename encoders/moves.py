@@ -132,7 +132,8 @@ def leavers_of(problem: Problem) -> dict[int, list[VictimClass]]:
     """Class -> the victims whose successors are of it."""
 
     def find() -> dict[int, list[VictimClass]]:
-        assert problem.mobility is not None
+        if problem.mobility is None:
+            return {}
         class_of = {i: c.index for c in problem.classes for i in c.pods}
         found: dict[int, list[VictimClass]] = {}
         for v in problem.victims:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..moves import Move, MoveStep
-from ..plan import Binding
+from ..plan import Binding, MethodStats
 from ..plan_model import PlanModel
 from .execution import MoveAnswer
 from .provision import BoughtNodes, PurchaseTier
@@ -56,6 +56,7 @@ class Consolidation(MoveAnswer):
     unmovable: tuple[Unmovable, ...]
     protected: tuple[Protected, ...] = ()
     changes: dict[str, Any] | None
+    methods: tuple[MethodStats, ...] = ()
     assumptions: tuple[str, ...] = ()
     interrupted: bool = False
     seconds: float

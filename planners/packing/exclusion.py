@@ -1,4 +1,4 @@
-"""Pods that exclude each other, for the aggregate relaxations."""
+"""Pods that exclude each other through anti-affinity or host ports."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from ...encoders.problem import PodClass, Problem
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
 
 
 def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools, Bools]]:
@@ -30,6 +30,29 @@ def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools,
     for _, domains, one, other in conflicts(problem):
         if found := [classes[k] for k in np.flatnonzero((one & other)[units])]:
             yield found, one & other, domains >= 0
+
+
+def occupied_nodes(problem: Problem, members: Bools) -> Bools:
+    """Return the nodes that hold a fixed pod of some count classes."""
+    fixed = problem.memo("fixed pods", lambda: np.array(problem.fixed_pods, dtype=np.int64))
+    occupied = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
+    occupied[problem.state.node_of[fixed[members[problem.cluster.unit_of[fixed]]]]] = True
+    return occupied
+
+
+def pod_limits(problem: Problem) -> Ints:
+    """Return the most pods of each class that each node accepts; int64[C, N]."""
+
+    def build() -> Ints:
+        rows = [np.where(cls.mask, np.minimum(cls.limit, cls.size), 0) for cls in problem.classes]
+        limits = np.array(rows, dtype=np.int64).reshape(len(rows), problem.cluster.n_nodes)
+        for classes, members, keyed in exclusive_classes(problem):
+            vacant = ~occupied_nodes(problem, members)
+            for cls in classes:
+                np.minimum(limits[cls.index], vacant, out=limits[cls.index], where=keyed)
+        return limits
+
+    return problem.memo("pod limits", build)
 
 
 def conflicts(problem: Problem) -> Iterator[tuple[str, NDArray[np.int32], Bools, Bools]]:

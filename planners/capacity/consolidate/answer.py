@@ -1,4 +1,4 @@
-"""The door: which nodes to buy and to return, as a document, every step replayed."""
+"""Choose the nodes to add and remove, replay the moves, and build the result document."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from ...disruption.rebalance.value import free_nodes
 from ..provision.owned import owned_nodes, what_is_left
 from ..provision.trial import Market
 from .round import Ask, BoughtRound
-from .search import Search
+from .search import search
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.plans.objective import TierValue
     from ..provision.trial import Change
-    from .search import Tried
+    from .state import PurchasePlan
 
 
 def consolidate(
@@ -79,16 +79,19 @@ def consolidate(
     start = monotonic()
     options = options or SolveOptions()
     ask = question(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
-    found = Search(ask, Deadline(start + options.time_limit), begin, watch).run()
-    best = found.best
-    at = best.at
+    state, baseline = search(ask, Deadline(start + options.time_limit), begin, watch)
+    best = state.best
+    at = best.round
     best = replace(
         best,
-        best=with_soft_constraints(
-            at.problem, in_batches(at.problem, best.best), "none", Deadline.after(0.05 * options.time_limit)
+        outcome=with_soft_constraints(
+            at.problem,
+            in_batches(at.problem, best.outcome),
+            "none",
+            Deadline.after(0.05 * options.time_limit),
         ),
     )
-    plan = _plan(ask, best, found.bounds, watch)
+    plan = _plan(ask, best, {name: state.bound(name) for name in state.names}, watch)
     placed = {binding.pod for binding in plan.bindings}
     cluster, given = at.round.cluster, {pod.key for pod in snapshot.pods}
     unqueued = given.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
@@ -99,14 +102,14 @@ def consolidate(
 
     return Consolidation(
         conditions=operator_conditions(
-            snapshot, at.round, plan.tiers, None if found.interrupted else solve, options, start
+            snapshot, at.round, plan.tiers, None if state.interrupted else solve, options, start
         ),
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
         price_now=ask.price_now / MILLION,
         priced=len(ask.owned),
         optimal=plan,
-        heuristic=_plan(ask, found.heuristic, None, watch),
+        heuristic=_plan(ask, baseline, None, watch),
         waiting=tuple(sorted(pod for pod in {*ask.market.waiting, *unqueued} if pod not in placed)),
         unmovable=tuple(
             Unmovable(
@@ -122,7 +125,8 @@ def consolidate(
             *of_purchase(snapshot, catalogue, ask.owned),
             *of_moves(snapshot, at.round.moving, admit=True),
         ),
-        interrupted=found.interrupted,
+        methods=state.statistics(),
+        interrupted=state.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
 
@@ -145,13 +149,13 @@ def question(
 
 
 def _plan(
-    ask: Ask, tried: Tried, bounds: Mapping[str, int] | None, watch: ProgressListener
+    ask: Ask, tried: PurchasePlan, bounds: Mapping[str, int] | None, watch: ProgressListener
 ) -> ConsolidationPlan:
     """Replay a plan and write it down."""
-    at, offers = tried.at, ask.market.catalogue.offers
+    at, offers = tried.round, ask.market.catalogue.offers
     cluster = at.round.cluster
-    reported = rebalancing(at.round, tried.best, (), watch)
-    end = outcome_of(at.problem, tried.best.moves)[1]
+    reported = rebalancing(at.round, tried.outcome, (), watch)
+    end = outcome_of(at.problem, tried.outcome.moves)[1]
     free = free_nodes(cluster, at.round.mobility, end)
     standing = _standing(at.round.state, end)
     return ConsolidationPlan(
@@ -223,9 +227,9 @@ def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
     )
 
 
-def _changes(ask: Ask, best: Tried, plan: ConsolidationPlan) -> dict[str, object] | None:
+def _changes(ask: Ask, best: PurchasePlan, plan: ConsolidationPlan) -> dict[str, object] | None:
     """Return the added and removed nodes as changes to the cluster."""
-    bought = ask.market.catalogue.change_set(best.at.counts)
+    bought = ask.market.catalogue.change_set(best.round.counts)
     removed = tuple(RemoveNode(item.node) for item in plan.returned)
     if not bought.changes and not removed:
         return None

@@ -9,7 +9,7 @@ import numpy as np
 from ....framework.rules.affinity import required_affinity
 from ....framework.rules.groups import group_of
 from ....models.kubernetes.node import HOSTNAME
-from .sums import amounts
+from ...packing.aggregate.dimensions import capacity_tables
 
 if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
@@ -26,7 +26,7 @@ class Covering:
 
     def __init__(self, sample: Sample, limits: Limits) -> None:
         problem, self._limits = sample.problem, limits
-        free, demand = amounts(problem)
+        free, demand = capacity_tables(problem)
         self._capacity, self._demand = free[:, sample.nodes].astype(float), demand.astype(float)
         self.takes = sample.takes(sample.nodes)
         self._prices = np.array([offer.price for offer in limits.catalogue.offers], dtype=float)

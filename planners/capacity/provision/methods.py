@@ -5,30 +5,24 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ....solver.deadline import Deadline, monotonic
+from ....solver.deadline import Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method
 from ...packing.priced_model import NODES
 from ...packing.priced_search import PricedSearch
-from .master import PRICE, Master
-from .proposals import combined, exhaust
-from .sums import Sums, kinds_of, without_dominated
+from .master import PRICE
+from .relaxation import PurchaseRelaxation
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....solver.arrays.model import Assignment
-    from ....solver.plans.objective import TierValue
+    from ...packing.aggregate.relaxation import Optimum
     from ...packing.priced_model import PricedModel
     from .state import PurchaseState
-    from .sums import Kind
     from .supply import Packing
-    from .trial import Counts
 
-# Pairs of a class and a node up to which round and purchase are one model, and up to which it goes first.
-_LARGEST_MASTER: Final = 20_000
-_SMALL_MASTER: Final = 1_200
 # Candidate nodes up to which the node relaxation is built.
 _LARGEST_SUPPLY: Final = 50_000
 # Pods up to which the first packing does not wait for the compiled kernel.
@@ -57,10 +51,8 @@ class AggregateBounds(_PurchaseMethod):
         self._priced: set[tuple[int, ...]] = set()
 
     @cached_property
-    def _kinds(self) -> list[Kind]:
-        supply = self.state.supply
-        kinds = kinds_of(supply.sample, supply.market, self.state.max_nodes)
-        return without_dominated(kinds, supply.sample.sizes)
+    def _relaxation(self) -> PurchaseRelaxation:
+        return PurchaseRelaxation(self.state.supply, self.state.max_nodes)
 
     def _lacks_price_bound(self, tier: int) -> bool:
         state = self.state
@@ -80,22 +72,40 @@ class AggregateBounds(_PurchaseMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers, or the price of the best placement."""
-        state, supply = self.state, self.state.supply
+        state, levels, budget = self.state, self.state.supply.levels, max(deadline.remaining, _MIN_SECONDS)
         state.begin("aggregate relaxation bound")
-        deadline = max(deadline, Deadline.after(_MIN_SECONDS))
-        sums = Sums(supply.sample, supply.market, self._kinds, supply.limits.budget)
-        placed = tuple(-cost for cost in state.costs[: len(supply.levels)])
+        relaxation, deadline = (
+            self._relaxation,
+            min(Deadline.after(budget), max(state.deadline, Deadline.after(_MIN_SECONDS))),
+        )
         if self._turns and self._lacks_price_bound(tier):
             self._priced.add(state.costs[:tier])
-            state.add_bound(PRICE, sums.bound_price(placed, deadline), state.above(tier))
+            self._solve(PRICE, state.above(tier), deadline)
             return True
-        result = sums.bounds(placed, deadline)
-        state.add_bounds(result.bounds)
-        state.interrupted |= result.interrupted
-        if result.solution is not None and (result.optimal or not self._turns):
-            self._starts.append(supply.empty(sums.purchase(result, supply.limits.minimum, supply.limits)))
-        self._turns, self._solved = self._turns + 1, result.optimal
+        above = [(name, state.trivial_bound(name)) for name in levels]
+        price = self._solve(PRICE, above, deadline)
+        if price.used is None:  # not all pods fit
+            for k, name in enumerate(levels):
+                if any(state.gaps()[: k + 1]):
+                    bound = self._solve(name, above[:k], deadline.fraction(0.4)).bound
+                    above[k] = name, above[k][1] if bound is None else min(bound, above[k][1])
+                else:
+                    above[k] = state.above(k + 1)[k]
+            price = self._solve(PRICE, above, deadline)
+        result = price
+        if price.is_exact and price.bound is not None:
+            result = self._solve(NODES, [*above, (PRICE, price.bound)], deadline)
+        used = result.used if result.is_exact and result.used is not None else price.used
+        if used is not None and (price.is_exact or not self._turns):
+            self._starts.append(state.supply.empty(relaxation.purchase(used)))
+        self._turns, self._solved = self._turns + 1, result.is_exact
         return True
+
+    def _solve(self, name: str, above: Sequence[tuple[str, int]], deadline: Deadline) -> Optimum:
+        optimum = self._relaxation.solve(name, above, self.state.options, deadline)
+        if optimum.bound is not None:
+            self.state.add_bound(name, optimum.bound, above)
+        return optimum
 
 
 class NodeExchange(_PurchaseMethod):
@@ -164,89 +174,6 @@ class BestRound(_PurchaseMethod):
             seconds > 0
             and not state.try_purchase(state.best.counts, state.best.plan.placed(), seconds).proven
         )
-
-
-class JointModel(_PurchaseMethod):
-    """CP-SAT on round and purchase together. Solving the round of a proposal confirms or excludes it."""
-
-    name = "CP-SAT"
-    parallel = True
-
-    def __init__(self, state: PurchaseState) -> None:
-        super().__init__(state)
-        sample = state.supply.sample
-        self._classes = (sample.takes(sample.nodes) > 0).sum(axis=0).tolist()
-        self._existing = int((sample.takes(sample.here) > 0).sum())
-        self._excluded: list[Counts] = []
-        self._turns = 0
-        self.bounds: dict[str, int] = {}
-        self.interrupted = False
-
-    def _supply(self) -> Counts:
-        """Return the useful nodes: once no more pods can be placed, those within the best price."""
-        state = self.state
-        proven = all(map(state.closed, state.supply.levels))
-        return state.nodes_within(state.best.price if proven else None)
-
-    def _size(self) -> int:
-        return self._existing + sum(n * k for n, k in zip(self._supply(), self._classes, strict=True))
-
-    def applies(self, tier: int) -> bool:
-        """Whether the model is small enough to pay."""
-        return self._is_first_open(tier) and self._size() <= _LARGEST_MASTER
-
-    def is_urgent(self, tier: int) -> bool:
-        """Whether the model is small, and has had no turn."""
-        return not self._turns and self._size() <= _SMALL_MASTER
-
-    def first_budget(self) -> float:
-        """Return a good share of the time: a turn does not continue the previous one."""
-        small = self._size() <= _SMALL_MASTER
-        return (0.1 * self.state.options.time_limit if small else 0) + 1 + 2e-4 * self._size()
-
-    def run(self, tier: int, deadline: Deadline) -> bool:
-        """Evaluate proposals until the model's optimum is no better than the best purchase."""
-        state, self._turns = self.state, self._turns + 1
-        state.flush()
-        state.begin("round and purchase as one model")
-        supply, start = self._supply(), monotonic()
-        master = Master(state.supply.market, supply, state.supply.limits.budget)
-        master.excluded = self._excluded = [
-            counts for counts in self._excluded if all(n <= k for n, k in zip(counts, supply, strict=True))
-        ]
-
-        def offer(counts: Counts) -> bool:
-            too_expensive = (
-                state.is_complete and state.supply.market.catalogue.price(counts) > state.best.price
-            )
-            seconds = min(monotonic() - start + deadline.remaining, state.deadline.remaining) / 2
-            return not too_expensive and state.try_purchase(counts, None, seconds).proven
-
-        def best() -> Sequence[TierValue]:
-            return state.incumbent.valuation.tiers
-
-        until = min(deadline, state.deadline.reserving(1.5 * state.trial_seconds))
-        exhaust(
-            master,
-            self,
-            best,
-            lambda: state.best.counts,
-            offer,
-            lambda b: self._record(combined(best(), b)),
-            until,
-        )
-        self._record(self.bounds)
-        state.interrupted |= self.interrupted
-        return until.remaining < 0.1 * (monotonic() - start)
-
-    def _record(self, bounds: dict[str, int]) -> dict[str, int]:
-        """Record bounds that assume the best plan's values above; return all known bounds."""
-        state = self.state
-        state.flush()
-        for tier, name in enumerate(state.names):
-            if name in bounds:
-                state.add_bound(name, bounds[name], state.above(tier))
-        return {name: state.bound(name) for name in state.names}
 
 
 class PricedPurchases(PricedSearch):

@@ -13,7 +13,7 @@ from ....encoders.topology_spread import spread_groups
 from ....framework.rules.affinity import matches_incoming, required_affinity
 from ....framework.rules.spread import hard_constraints, spread_matches
 from ....models.kubernetes.node import HOSTNAME
-from ...packing.exclusion import exclusive_classes
+from ...packing.exclusion import pod_limits
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
@@ -41,19 +41,7 @@ class Sample:
 
     def takes(self, nodes: Ints) -> Ints:
         """Return how many pods of each class one of the nodes takes at most, (C, N)."""
-        return self._limits[:, nodes]
-
-    @cached_property
-    def _limits(self) -> Ints:
-        problem, units = self.problem, self.problem.cluster.unit_of
-        rows = [np.where(cls.mask, np.minimum(cls.limit, cls.size), 0) for cls in problem.classes]
-        limits = np.array(rows, dtype=np.int64).reshape(len(rows), problem.cluster.n_nodes)
-        fixed = np.array(problem.fixed_pods, dtype=np.int64)
-        for classes, members, keyed in exclusive_classes(problem):
-            occupied = np.isin(np.arange(len(keyed)), problem.state.node_of[fixed[members[units[fixed]]]])
-            for cls in classes:
-                np.minimum(limits[cls.index], ~occupied, out=limits[cls.index], where=keyed)
-        return limits
+        return pod_limits(self.problem)[:, nodes]
 
     @property
     def sizes(self) -> Ints:

@@ -14,9 +14,10 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
 from ...packing.priced_model import NODES
+from ..joint_search import JointModel
 from .estimate import EXPANDERS, Estimator
 from .master import PRICE
-from .methods import AggregateBounds, BestRound, JointModel, NodeExchange, PricedPurchases
+from .methods import AggregateBounds, BestRound, NodeExchange, PricedPurchases
 from .order import Limits
 from .sample import sample
 from .state import PurchaseState

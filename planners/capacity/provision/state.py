@@ -13,15 +13,18 @@ from ....solver.deadline import monotonic, uninterrupted
 from ....solver.kernel import search as search_kernel
 from ....solver.plans.objective import ObjectiveVector, TierValue
 from ....solver.plans.outcome import Outcome
-from ....solver.search.state import SearchState
+from ...packing.exclusion import pod_limits
 from ...packing.priced_model import NODES, has_array_model
+from ..joint_search import BuyingState
 from .covering import Covering
 from .exchange import PurchaseSearch
+from .master import Master
 from .unhelped import accepting_offers
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Mapping
 
+    from ....framework.definitions.arrays import Ints
     from ....framework.state.state import State
     from .supply import Packing, Supply
     from .trial import Counts, Trial
@@ -33,24 +36,14 @@ _ROUND_SECONDS: Final = 0.3
 
 
 @dataclass(kw_only=True)
-class PurchaseState(SearchState):
+class PurchaseState(BuyingState):
     """The best purchase and the bounds. `problem` is the sample's.
 
     The best packing of local search is a candidate until its round has been solved and replayed.
-
-    Attributes
-    ----------
-    best : Trial
-    trial_seconds : float
-        The time that one round takes, without any search.
-    begin : callable
-        Called with each step's description.
     """
 
     supply: Supply
     best: Trial
-    trial_seconds: float
-    begin: Callable[[str], None]
     _evaluated: Packing | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
@@ -71,13 +64,6 @@ class PurchaseState(SearchState):
     def trivial_bound(self, name: str) -> int:
         """Return the pods that some node takes, or zero cost."""
         return dict(zip(self.supply.levels, self.supply.market.most, strict=True)).get(name, 0)
-
-    def add_bounds(self, bounds: Mapping[str, int]) -> None:
-        """Record bounds that each assume the tiers above to be at their bounds, given or trivial."""
-        above: list[tuple[str, int]] = []
-        for name in self.names:
-            above.append((name, bounds.get(name, self.trivial_bound(name))))
-            self.add_bound(*above[-1], above[:-1])
 
     @property
     def is_complete(self) -> bool:
@@ -109,7 +95,36 @@ class PurchaseState(SearchState):
         pairs = zip(self.max_nodes if most is None else most, self.supply.prices.tolist(), strict=True)
         return tuple(n if price is None or not each else min(n, price // each) for n, each in pairs)
 
+    def useful_nodes(self) -> Counts:
+        """Once no more pods can be placed, only nodes within the best price are useful."""
+        return self.nodes_within(self.best.price if all(map(self.closed, self.supply.levels)) else None)
+
+    def master_size(self, max_nodes: Counts) -> int:
+        """See `BuyingState`."""
+        sample = self.supply.sample
+        return int(
+            self._classes_by_node[sample.existing].sum() + self._classes_by_node[sample.nodes] @ max_nodes
+        )
+
+    @cached_property
+    def _classes_by_node(self) -> Ints:
+        return np.asarray(np.count_nonzero(pod_limits(self.problem), axis=0))
+
+    def master(self, max_nodes: Counts) -> Master:
+        """See `BuyingState`."""
+        return Master(self.supply.market, max_nodes, self.supply.limits.budget)
+
     # -- plans --
+
+    @property
+    def best_purchase(self) -> Counts:
+        """See `BuyingState`."""
+        return self.best.counts
+
+    def solve_purchase(self, counts: Counts, seconds: float) -> bool:
+        """See `BuyingState`."""
+        too_expensive = self.is_complete and self.supply.market.catalogue.price(counts) > self.best.price
+        return not too_expensive and self.try_purchase(counts, None, seconds).proven
 
     def offer_trial(self, trial: Trial) -> None:
         """Keep a purchase with its round, unless it is worse than the best."""

@@ -20,9 +20,9 @@ from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.rules.spread import hard_constraints
 from ....framework.runs.quota_causes import over_quota
 from ....models.kubernetes.node import HOSTNAME
+from ...packing.aggregate.dimensions import capacity_tables
 from ...packing.exclusion import conflicts
 from .order import Option, decreasing
-from .sums import amounts
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -54,7 +54,7 @@ class Tally:
     def __init__(self, market: Market, sample: Sample, limits: Limits) -> None:
         self._market, self._sample, self._limits = market, sample, limits
         problem, cluster = sample.problem, sample.problem.cluster
-        self._capacity, self._demand = amounts(problem)
+        self._capacity, self._demand = capacity_tables(problem)
         self._allowed = np.array([cls.mask for cls in problem.classes])
         self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
         self._priorities = np.array([pod.priority for pod in cluster.pods])

@@ -11,7 +11,6 @@ from ....framework.state.moves import Bind, Leave
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.results.rebalance import FrontPoint
-from ....solver.backends.cpsat import cp_solver
 from ....solver.deadline import Deadline
 from .decoding import outcome_of
 from .document import tiers_of
@@ -71,9 +70,9 @@ def front(
     for place, most in enumerate(wanted[:-1]):
         left = until.remaining
         capped = replace(problem, mobility=replace(mobility, most=most, memory=False))
-        if best.state.large and last.valuation.tiers[0].name in best.state.sums.goals:
+        if best.state.large and last.valuation.tiers[0].name in best.state.relaxation.goals:
             seconds = max(left / (len(wanted) - place), _LEAST)
-            point, plan = _summed(best, capped, known, most, seconds)
+            point, plan = _aggregate_point(best, capped, known, most, seconds)
             points.append(point)
             known = [*plans, plan]
             continue
@@ -88,18 +87,17 @@ def front(
     return tuple(_tightened(points))
 
 
-def _summed(
+def _aggregate_point(
     best: MoveSearch, capped: Problem, known: list[Outcome], most: int, seconds: float
 ) -> tuple[FrontPoint, Outcome]:
     """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound."""
-    sums, mobility = best.state.sums, capped.mobility
+    relaxation, mobility = best.state.relaxation, capped.mobility
     assert mobility is not None
-    solver = cp_solver(seconds / 2)
     fixed = [(tiers.MOVES, most)]
     plans: list[Sequence[Move]] = [(), *(_beginning(capped, outcome, most) for outcome in known)]
-    if sums.free:
+    if relaxation.variables.used:
         until = Deadline.after(seconds)
-        plans.append(one_at_a_time(capped, tightest, until, only=sums.freest(until, fixed)))
+        plans.append(one_at_a_time(capped, tightest, until, only=relaxation.nodes_to_free(until, fixed)))
     found = []
     for moves in plans:
         outcome, end = outcome_of(capped, moves)
@@ -108,7 +106,8 @@ def _summed(
             found.append((value.costs, value, outcome))
     _, value, plan = min(found, key=lambda item: item[0])
     first = value.tiers[0].name
-    bounds = sums.bound(first, fixed, solver), best.state.incumbent.bound(first, ())
+    optimum = relaxation.solve(first, fixed, best.state.options, Deadline.after(seconds / 2))
+    bounds = optimum.bound, best.state.incumbent.bound(first, ())
     tight = [bound for bound in bounds if bound is not None]
     least = min if value.tiers[0].sense == "max" else max
     return _told(value, {first: least(tight)} if tight else {}, most, len(plan.victims)), plan

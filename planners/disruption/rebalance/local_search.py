@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....solver.deadline import Deadline
-    from .sums import MoveSums
+    from .relaxation import MoveRelaxation
 
 # Sets of nodes that are tried when unusual pods cannot leave some of them.
 _STARTS: Final = 4
@@ -33,7 +33,7 @@ class FreeingSearch:
     Gangs, pods that share a volume and pods with uncounted devices move beforehand, through the filters.
     """
 
-    def __init__(self, problem: Problem, sums: MoveSums, seed: int, until: Deadline) -> None:
+    def __init__(self, problem: Problem, relaxation: MoveRelaxation, seed: int, until: Deadline) -> None:
         assert problem.mobility is not None
         self._problem, self._mobility = problem, problem.mobility
         self._at = at = Placement(problem, seed)
@@ -48,14 +48,13 @@ class FreeingSearch:
         prices = self._mobility.prices
         if prices is None or self._mobility.goal == "pack":
             prices = np.ones_like(at.open, dtype=np.int64)
-        self._state, self._prefix = self._start(sums, prices, until.fraction(0.7))
-        kept = np.ones_like(at.open)
-        kept[list(sums.free)] = False
+        self._state, self._prefix = self._start(relaxation, prices, until.fraction(0.7))
+        kept = relaxation.variables.kept.copy()
         kept[at.node[at.pinned]] = True
         self.selection = NodeSelection(at, prices, kept, self._within_limits)
         self.selection.construct(until)
 
-    def _start(self, sums: MoveSums, prices: Ints, until: Deadline) -> tuple[State, list[Move]]:
+    def _start(self, relaxation: MoveRelaxation, prices: Ints, until: Deadline) -> tuple[State, list[Move]]:
         """Close nodes, and pin the unusual pods where the returned moves leave them."""
         at, rules, uncounted = self._at, self._mobility.rules, capacities_of(self._problem).uncounted
         by_cohort: dict[int, list[int]] = defaultdict(list)
@@ -66,7 +65,7 @@ class FreeingSearch:
         cohorts = sorted(by_cohort.values(), key=lambda cohort: -at.size[cohort].sum())
         starts, blocked = [], list[int]()
         for _ in range(_STARTS):
-            free, in_use = sums.freest(until, keep=blocked), np.ones_like(at.open)
+            free, in_use = relaxation.nodes_to_free(until, keep=blocked), np.ones_like(at.open)
             in_use[free] = False
             starts.append((in_use, *self._move_cohorts(cohorts, in_use, until)))
             blocked += [node for node in free if in_use[node]]

@@ -28,19 +28,18 @@ _LARGEST_MODEL: Final = 400_000
 _MODELLED_TIERS: Final = (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
 
 
-def move_model(problem: Problem, names: Sequence[str]) -> PricedModel:
-    """Return the model of those tiers that count pods, nodes and prices."""
+def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
+    """Return the choice of nodes, with those tiers that count pods, nodes and prices."""
     mobility, count = problem.mobility, problem.cluster.n_nodes
     assert mobility is not None
-    own = [name for name in names if name.startswith("scheduled") or name in _MODELLED_TIERS]
-    choice = NodeChoice(
-        names=own[: own.index(tiers.MOVES) + 1],
+    modelled = [name for name in names if name.startswith("scheduled") or name in _MODELLED_TIERS]
+    return NodeChoice(
+        names=modelled[: modelled.index(tiers.MOVES) + 1],
         nodes=np.arange(count),
         kept=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
         limits=[(dict.fromkeys(nodes, -1), most - len(nodes)) for nodes, most in mobility.floors],
     )
-    return PricedModel(problem, choice)
 
 
 def _kept_nodes(problem: Problem) -> Bools:
@@ -58,7 +57,7 @@ class PricedMoves(PricedSearch):
 
     @cached_property
     def _model(self) -> PricedModel:
-        return move_model(self.state.problem, self.state.names)
+        return PricedModel(self.state.problem, move_choice(self.state.problem, self.state.names))
 
     def describes(self, tier: int) -> bool:
         """Whether the tier is modelled. CP-SAT gets the small rounds, and the aggregate bound huge ones."""

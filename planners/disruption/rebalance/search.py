@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ....models import tiers
 from ....models.progress import ProgressListener, unwatched
 from ....models.tiers import PREFERENCES
-from ....solver.backends.cpsat import cp_solver
-from ....solver.deadline import monotonic
+from ....solver.deadline import Deadline, monotonic
 from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.scheduler import Method, schedule
@@ -22,13 +21,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ....encoders.problem import Problem
-    from ....solver.deadline import Deadline
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
 
 # The most seconds for one solve of the aggregate relaxation, and shares of the remaining time.
-_SUMS_LIMIT: Final = 5.0
-_SUMS_SHARE: Final = 0.2
+_RELAXATION_SECONDS: Final = 5.0
+_RELAXATION_SHARE: Final = 0.2
 _LOCAL_SHARE: Final = 0.4
 # Failed node exchanges in a row, for each node, after which local search ends.
 _PATIENCE_PER_NODE: Final = 2
@@ -65,9 +63,11 @@ class AggregateBounds(Method):
         for tier, name in enumerate(state.names):
             if costs[:tier] not in self._bounded:
                 self._bounded.add(costs[:tier])
-                seconds = min(max(_SUMS_SHARE * state.deadline.remaining, 1.0), _SUMS_LIMIT)
-                solver = cp_solver(seconds, seed=state.options.seed)
-                if (bound := state.sums.bound(name, state.above(tier), solver)) is not None:
+                seconds = min(max(_RELAXATION_SHARE * state.deadline.remaining, 1.0), _RELAXATION_SECONDS)
+                optimum = state.relaxation.solve(
+                    name, state.above(tier), state.options, Deadline.after(seconds)
+                )
+                if (bound := optimum.bound) is not None:
                     state.add_bound(name, bound, state.above(tier))
                     state.report_known(name)
 
@@ -90,9 +90,13 @@ class NodeFreeing(Method):
         """Whether the round is large and has nodes to free. Later turns are for the first open tier."""
         state, problem = self.state, self.state.problem
         if self._search is not None:
-            open_tier = state.names[tier] in state.sums.goals and not any(state.gaps()[:tier])
+            open_tier = state.names[tier] in state.relaxation.goals and not any(state.gaps()[:tier])
             return open_tier and bool(self._search.selection.closable.any())
-        return state.large and bool(problem.classes and state.sums.free) and problem.fits_in_64_bits
+        return (
+            state.large
+            and bool(problem.classes and state.relaxation.variables.used)
+            and problem.fits_in_64_bits
+        )
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start. The other methods start from its plan."""
@@ -108,7 +112,7 @@ class NodeFreeing(Method):
         if self._search is None:
             deadline = state.deadline if state.too_large else state.deadline.fraction(_LOCAL_SHARE)
             self._search = FreeingSearch(
-                state.problem, state.sums, state.options.seed, deadline.fraction(0.5)
+                state.problem, state.relaxation, state.options.seed, deadline.fraction(0.5)
             )
             self._search.selection.improve(self._patience // 8, deadline.fraction(0.2))
             while self._offer(self._search) and self._has_gap():
@@ -121,7 +125,8 @@ class NodeFreeing(Method):
     def _has_gap(self) -> bool:
         state = self.state
         return any(
-            gap and name in state.sums.goals for name, gap in zip(state.names, state.gaps(), strict=True)
+            gap and name in state.relaxation.goals
+            for name, gap in zip(state.names, state.gaps(), strict=True)
         )
 
     def _exchange(self, search: FreeingSearch, deadline: Deadline) -> bool:
@@ -175,7 +180,9 @@ class MoveSearch:
 
         def has_aggregate_bound(tier: int) -> bool:
             return (
-                state.large and state.names[tier] in state.sums.goals and state.names[tier] not in PREFERENCES
+                state.large
+                and state.names[tier] in state.relaxation.goals
+                and state.names[tier] not in PREFERENCES
             )
 
         bounds = AggregateBounds(state)

@@ -15,7 +15,7 @@ from ....solver.search.state import Decoded, SearchState
 from .assignment import balanced
 from .decoding import decode, outcome_of, replay_fault
 from .order import greedy_order
-from .sums import MoveSums
+from .relaxation import MoveRelaxation
 from .value import value_of, waiting_levels
 
 if TYPE_CHECKING:
@@ -32,9 +32,9 @@ class MoveState(SearchState):
     """The state of the search of one problem with moves."""
 
     @cached_property
-    def sums(self) -> MoveSums:
+    def relaxation(self) -> MoveRelaxation:
         """The aggregate relaxation."""
-        return MoveSums(self.problem)
+        return MoveRelaxation(self.problem, self.names)
 
     @property
     def too_large(self) -> bool:

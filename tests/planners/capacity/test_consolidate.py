@@ -12,9 +12,12 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.inputs.purchases import MILLION
 from kubestow.models.moves import MoveOptions
+from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
+from kubestow.planners.capacity.consolidate.master import Master
 from kubestow.planners.capacity.provision.owned import owned_nodes
+from kubestow.solver.backends.lexicographic import LexicographicResult
 
 ONE = pod("p").label(app="x").req(cpu="1").owned()
 SEEDS = (0, 7, 12, 14, 15, 17, 23, 27, 29, 42, 50, 58, 59, 60, 64, 66)
@@ -276,15 +279,25 @@ def test_who_may_move_is_what_options_say():
     assert answer(objects, [SMALL, LARGE], moves=MoveOptions(delete_emptydir_data=True)).optimal.price == 1
 
 
-@pytest.mark.parametrize("seed", [7, 12, 14, 15, 17, 29, 59, 64])
-def test_without_the_model_sums_bound_the_price(seed, monkeypatch):
-    """As in large rounds: the best is no cheaper than the bound, and no dearer than the answer."""
-    monkeypatch.setattr(search_module, "_MOST_NEW", -1)
+@pytest.mark.parametrize("seed", [7, 12, 14, 15, 17, 29, 59, 64, *range(65, 65 + few_or_all(2, 150))])
+def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch):
+    monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
     snapshot, catalogue = tiny_consolidation(seed)
-    found = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
+    answer = consolidate(snapshot, catalogue, changed_by, options=OPTIONS)
     best = best_costs(snapshot, catalogue)
-    assert best <= costs_of(found.optimal) <= costs_of(found.heuristic)
-    [price] = [tier for tier in found.optimal.tiers if tier.name == "price"]
-    assert all(tier.bound is not None for tier in found.optimal.tiers)
-    if not found.waiting:
-        assert 0 <= round(price.bound * MILLION) <= best[-3]
+    assert best <= costs_of(answer.optimal) <= costs_of(answer.heuristic)
+    bounds = [tier.model_copy(update={"value": tier.bound}) for tier in answer.optimal.tiers]
+    assert costs_of(answer.optimal.model_copy(update={"tiers": bounds})) <= best
+    assert {method.name for method in answer.methods} <= {"aggregate relaxation", "moves"}
+
+
+@pytest.mark.parametrize("is_solved, status", [(True, "OPTIMAL"), (False, "FEASIBLE")])
+def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, status, monkeypatch):
+    monkeypatch.setattr(Master, "search", lambda *_: (LexicographicResult(infeasible=True), None))
+
+    def methods(state, _):
+        state.solved = [state.best_purchase] if is_solved else []
+        return [joint_search.JointModel(state)]
+
+    monkeypatch.setattr(search_module, "methods", methods)
+    assert answer([stands("a", "large"), ONE.on("a")], [SMALL, LARGE]).status == status

@@ -13,18 +13,19 @@ from kubestow.instances.what_if.apply import changed_by
 from kubestow.models import tiers
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import MILLION
+from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
-from kubestow.planners.capacity.provision import methods as methods_module
 from kubestow.planners.capacity.provision import search as search_module
-from kubestow.planners.capacity.provision import sums as sums_module
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.order import Limits
+from kubestow.planners.capacity.provision.relaxation import PurchaseRelaxation
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
-from kubestow.planners.capacity.provision.sums import Sums, kinds_of
+from kubestow.planners.capacity.provision.supply import Supply
 from kubestow.planners.capacity.provision.trial import Market
+from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.solver.backends.lexicographic import LexicographicResult
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.replay import replay
 
@@ -296,7 +297,7 @@ def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
 
 @pytest.mark.parametrize("min_domains, placed", [(3, 2), (1, 3)])
 def test_the_bound_knows_zones_that_cannot_grow(min_domains, placed, monkeypatch):
-    monkeypatch.setattr(methods_module, "_LARGEST_MASTER", -1)
+    monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
     found = answer(
         cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
     )
@@ -305,10 +306,7 @@ def test_the_bound_knows_zones_that_cannot_grow(min_domains, placed, monkeypatch
 
 def test_the_bound_counts_a_host_port_that_different_workloads_share():
     pods = [HALF.named(app).label(app=app).host_port(80) for app in "abc"]
-    market = Market(cluster(node("n", cpu="8"), *pods), groups(SMALL), OPTIONS, changed_by)
-    samples = sample(market)
-    sums = Sums(samples, market, kinds_of(samples, market, (3,)), None)
-    assert sums.bounds((3,), Deadline.after(600)).bounds["nodes"] == 2
+    assert relaxation(cluster(node("n", cpu="8"), *pods), groups(SMALL))[0]["nodes"] == 2
 
 
 def test_counters_know_anti_affinity(monkeypatch):
@@ -391,25 +389,31 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
 
 
 def relaxation(snapshot, catalogue):
+    """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
     market = Market(snapshot, catalogue, OPTIONS, changed_by)
-    samples, none = sample(market), (0,) * len(catalogue.offers)
-    sums = Sums(samples, market, kinds_of(samples, market, (100,) * len(none)), None)
-    found = sums.bounds((0,) * len(market.levels), Deadline.after(600))
-    return found.bounds, sums.purchase(found, none, Limits(catalogue, None))
+    supply = Supply(market, sample(market), Limits(catalogue, None))
+    model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
+    for name in model.goals:
+        optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
+        bounds[name] = optimum.bound
+    return bounds, model.purchase(optimum.used)
 
 
 def test_the_linear_relaxation_starts_the_purchase_if_cp_sat_times_out(monkeypatch):
-    stalled = LexicographicResult({"scheduled[priority=0]": 9}, solution=[100] * 9)
-    monkeypatch.setattr(sums_module, "solve_lexicographic", lambda *_: stalled)
+    def stalled(model, goals, *_):
+        upper = [variable.domain[1] for variable in model.proto.variables]
+        return LexicographicResult({goals[0].name: 9 * (goals[0].sense == "max")}, solution=upper)
+
+    monkeypatch.setattr(relaxation_module, "solve_lexicographic", stalled)
     bounds, purchase = relaxation(cluster(ONE.times(9)), groups(SMALL))
-    assert (bounds, purchase) == ({"scheduled[priority=0]": 9, "price": 4.5 * MILLION}, (5,))
+    assert (list(bounds.values()), purchase) == ([9, 4.5 * MILLION, 5], (5,))
 
 
 def test_the_linear_relaxation_bounds_each_level_if_not_all_pods_fit(monkeypatch):
-    monkeypatch.setattr(sums_module, "solve_lexicographic", lambda *_: LexicographicResult())
+    monkeypatch.setattr(relaxation_module, "solve_lexicographic", lambda *_: LexicographicResult())
     pods = ONE.named("high").priority(5).times(150), ONE.times(150)
     bounds, purchase = relaxation(cluster(*pods), groups(SMALL))
-    assert (list(bounds.values()), purchase) == ([150, 50, 100 * MILLION], (100,))
+    assert (list(bounds.values()), purchase) == ([150, 50, 100 * MILLION, 100], (100,))
 
 
 def test_the_bound_counts_whole_pods_on_each_existing_node():
@@ -422,7 +426,7 @@ def test_the_bound_counts_whole_pods_on_each_existing_node():
 
 def test_the_nodes_are_bounded_by_the_price(monkeypatch):
     monkeypatch.setattr(
-        search_module, "_improve", lambda state, _: state.add_bounds({"price": 3 * MILLION + 1})
+        search_module, "_improve", lambda state, _: state.add_bound("price", 3 * MILLION + 1, ())
     )
     assert answer(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
 

@@ -1,15 +1,11 @@
 """Bounds and statuses of CP-SAT runs."""
 
 import math
-from types import SimpleNamespace
 
 import pytest
 from ortools.sat.python import cp_model
 
-from kubestow.planners.capacity.provision.proposals import exhaust
 from kubestow.solver.backends import cpsat
-from kubestow.solver.backends.lexicographic import LexicographicResult
-from kubestow.solver.deadline import NEVER
 
 
 @pytest.mark.parametrize("exact", [0, 7, -7, 2**20, 2**40, -(2**48), 2**53 + 1, 2**61 - 1])
@@ -38,11 +34,3 @@ def test_infeasibility_gives_no_bound_and_is_a_proof_only_on_request(meaning):
     model.minimize(x)
     result = cpsat.solve(cpsat.cp_solver(), model, if_infeasible=meaning, early_bounds=True)
     assert (result.found, result.bound, result.infeasible) == (False, None, meaning == "proof")
-
-
-@pytest.mark.parametrize("excluded, bounds", [([], {}), ([(1,)], {}), ([(1,), (2,)], {"price": 5})])
-def test_an_infeasible_purchase_model_proves_only_an_excluded_incumbent(excluded, bounds):
-    master = SimpleNamespace(excluded=excluded, search=lambda _: (LexicographicResult(infeasible=True), None))
-    found = SimpleNamespace(bounds={}, interrupted=False)
-    exhaust(master, found, lambda: [SimpleNamespace(name="price", value=5)], lambda: (2,), None, None, NEVER)
-    assert found.bounds == bounds

@@ -3,7 +3,6 @@
 from random import Random
 
 import pytest
-from ortools.sat.python import cp_model
 from support.builders.core import cluster, node, pod
 from support.generators.moves import moves_round, moves_round_with_devices
 from support.oracle.exhaustive_moves import best_moves
@@ -13,10 +12,10 @@ from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.front import front
 from kubestow.planners.disruption.rebalance.priced_moves import PricedMoves
+from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
-from kubestow.planners.disruption.rebalance.sums import MoveSums
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
@@ -80,7 +79,7 @@ def test_every_point_of_the_front_is_that_of_the_exhaustive_search(goal, seed):
 @pytest.mark.parametrize("seed", range(40, 46))
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
 def test_the_front_of_a_large_round_is_bounded(goal, seed):
-    """There rules and sums take the place of a search for each number of moves."""
+    """There rules and relaxation take the place of a search for each number of moves."""
     snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveWishes(goal=goal)
     found = move_round(snapshot, wishes)
     problem = build_problem(found.cluster, mobility=found.mobility)
@@ -111,10 +110,10 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     search.run()
     best = search.state.incumbent
     assert best.valuation.costs == exhaustive(snapshot, wishes)
-    sums = MoveSums(problem)
+    relaxation = MoveRelaxation(problem, search.state.names)
     held, told = [], []
     for tier in best.valuation.tiers:
-        bound = sums.bound(tier.name, held, cp_model.CpSolver())
+        bound = relaxation.solve(tier.name, held, OPTIONS, NEVER).bound
         if bound is not None:
             best.add_bound(tier.name, bound, best.valuation.costs[: len(held)])  # raises if it is crossed
             told.append(tier.name)
@@ -137,8 +136,8 @@ def test_spread_floors_exclude_no_plan(seed):
     ]
     snapshot, wishes = cluster(*nodes, *pods), MoveWishes(goal="free-nodes")
     found = move_round(snapshot, wishes)
-    sums = MoveSums(build_problem(found.cluster, mobility=found.mobility))
-    assert sums.bound("freeNodes", (), cp_model.CpSolver()) >= -exhaustive(snapshot, wishes)[0]
+    relaxation = MoveRelaxation(build_problem(found.cluster, mobility=found.mobility), ["freeNodes", "moves"])
+    assert relaxation.solve("freeNodes", (), OPTIONS, NEVER).bound >= -exhaustive(snapshot, wishes)[0]
 
 
 @pytest.mark.slow

@@ -8,11 +8,13 @@ from support.sweeps import few_or_all
 from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
 from kubestow.planners.disruption.rebalance.local_search import FreeingSearch
+from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
 from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
-from kubestow.planners.disruption.rebalance.sums import MoveSums
 from kubestow.planners.disruption.rebalance.value import free_nodes
-from kubestow.solver.backends.cpsat import cp_solver
+from kubestow.planners.packing.aggregate import relaxation as relaxation_module
+from kubestow.solver.backends.lexicographic import LexicographicResult
 from kubestow.solver.deadline import Deadline
+from kubestow.solver.options import SolveOptions
 
 
 def search(snapshot, **wishes):
@@ -21,14 +23,14 @@ def search(snapshot, **wishes):
     problem, until = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
     if not problem.classes:
         pytest.skip("no pod can move")
-    sums = MoveSums(problem)
-    found = FreeingSearch(problem, sums, 0, until)
+    relaxation = MoveRelaxation(problem, ["freeNodes", "moves"])
+    found = FreeingSearch(problem, relaxation, 0, until)
     found.selection.improve(8, until, displace=True)
     moves = found.plan(until)
     assert not replay_fault(problem, moves)
     outcome, end = outcome_of(problem, moves)
     free = free_nodes(round_.cluster, round_.mobility, end).sum()
-    return free, len(outcome.victims), sums.bound("freeNodes", (), cp_solver())
+    return free, len(outcome.victims), relaxation.solve("freeNodes", (), SolveOptions(workers=1), until).bound
 
 
 def loaded(*loads, template=None):
@@ -51,7 +53,7 @@ def test_a_pod_of_a_remaining_node_makes_way():
 
 
 def test_the_linear_relaxation_bounds_if_cp_sat_times_out(monkeypatch):
-    monkeypatch.setattr(MoveSums.__base__, "bound", lambda *_: None)
+    monkeypatch.setattr(relaxation_module, "solve_lexicographic", lambda *_: LexicographicResult())
     assert search(loaded("1111", "6", "221", "5"))[2] == 2
 
 

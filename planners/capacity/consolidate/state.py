@@ -1,0 +1,141 @@
+"""The state of a search for a consolidation: that of any round, with the tiers of moves and `nodes`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final
+
+from ....models import tiers
+from ....solver.deadline import uninterrupted
+from ....solver.plans.objective import ObjectiveVector, TierValue
+from ....solver.plans.outcome import Outcome
+from ...disruption.rebalance.decoding import outcome_of
+from ...disruption.rebalance.search import MoveSearch
+from ...disruption.rebalance.value import value_of
+from ...packing.priced_model import NODES
+from ..joint_search import BuyingState
+from ..provision.order import Limits
+from .master import Master
+from .round import BoughtRound
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....framework.state.moves import Move
+    from ....framework.state.state import State
+    from ....models.progress import ProgressListener
+    from ..provision.trial import Counts
+    from .round import Ask
+
+# A new node has its own DaemonSet pods and literals, so it enlarges the master problem by at least this much.
+_MIN_PAIRS_PER_NEW_NODE: Final = 100
+
+
+@dataclass(frozen=True)
+class PurchasePlan:
+    """The round after a purchase, with a plan of moves and its tiers."""
+
+    round: BoughtRound
+    outcome: Outcome
+    value: ObjectiveVector
+
+    @classmethod
+    def of(cls, round_: BoughtRound, moves: Sequence[Move]) -> PurchasePlan:
+        """Evaluate some moves."""
+        outcome, end = outcome_of(round_.problem, moves)
+        return cls(round_, outcome, value_of(round_.round.cluster, round_.round.mobility, outcome, end))
+
+    @property
+    def tiers(self) -> tuple[TierValue, ...]:
+        """The objective value: the tiers of the moves, then the number of nodes bought."""
+        return (*self.value.tiers, TierValue(NODES, "min", sum(self.round.counts)))
+
+    @property
+    def costs(self) -> tuple[int, ...]:
+        """The objective value as costs; less is better."""
+        return tuple(tier.cost for tier in self.tiers)
+
+
+@dataclass(kw_only=True)
+class ConsolidationState(BuyingState):
+    """The best plan and the bounds.
+
+    Attributes
+    ----------
+    listener : ProgressListener
+        Unlike `watch`, it does not enforce the deadline.
+    starts : dict
+        A plan for each purchase whose round is built.
+    """
+
+    request: Ask
+    best: PurchasePlan
+    listener: ProgressListener
+    starts: dict[Counts, PurchasePlan] = field(default_factory=dict)
+    _searches: int = field(default=0, init=False)
+
+    def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
+        """Return the tiers of the best plan. An outcome means nothing without its purchase."""
+        return ObjectiveVector(self.best.tiers, {}, guarded=True)
+
+    def trivial_bound(self, name: str) -> int:
+        """Return the pods that some node takes, or zero cost."""
+        market = self.request.market
+        return dict(zip(map(tiers.scheduled, market.levels), market.most, strict=True)).get(name, 0)
+
+    @property
+    def best_purchase(self) -> Counts:
+        """See `BuyingState`."""
+        return self.best.round.counts
+
+    def useful_nodes(self) -> Counts:
+        """Each new node has a pod. Once no more pods can be placed, all cost no more than the best plan."""
+        market = self.request.market
+        catalogue, pods = (
+            market.catalogue,
+            len(market.waiting) + len(self.best.round.round.mobility.successors),
+        )
+        is_complete = not any(self.gaps()[: len(market.levels)])
+        group_limits = {item.name: item.most for item in catalogue.limits}
+        max_nodes = []
+        for offer, minimum in zip(catalogue.offers, Limits(catalogue, None).minimum, strict=True):
+            limits = [max(pods, self.request.minimum[offer.group])]
+            limits += [limit for limit in (offer.stock, group_limits[offer.group]) if limit is not None]
+            if is_complete and offer.price:
+                limits.append(max(self.value(tiers.PRICE) // offer.price, minimum))
+            max_nodes.append(min(limits))
+        return tuple(max_nodes)
+
+    def master_size(self, max_nodes: Counts) -> int:
+        """See `BuyingState`."""
+        classes, new_nodes = len(self.problem.classes), sum(max_nodes)
+        return max(classes * (new_nodes + self.problem.cluster.n_nodes), _MIN_PAIRS_PER_NEW_NODE * new_nodes)
+
+    def master(self, max_nodes: Counts) -> Master:
+        """See `BuyingState`."""
+        return Master(self.request, max_nodes, self.listener)
+
+    def solve_purchase(self, counts: Counts, seconds: float) -> bool:
+        """See `BuyingState`. A repeated search continues from the purchase's plan, with another seed."""
+        if counts in self.solved:
+            return True
+        self.begin(f"moves with {sum(counts)} new nodes")
+        with uninterrupted():
+            start = self.starts.get(counts)
+            round_ = BoughtRound(self.request, counts, self.listener) if start is None else start.round
+            seed = self.options.seed + self._searches
+            options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
+            search = MoveSearch(round_.problem, options, None, self.listener)
+            moves = (start and start.outcome.moves) or round_.greedy
+            search.run([outcome_of(round_.problem, moves)[0]])
+        self._searches += 1
+        self.interrupted |= search.state.interrupted
+        incumbent = search.state.incumbent
+        plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
+        if plan.costs < self.best.costs:
+            self.credit_plan(improved=True)
+            self.best = self.starts[counts] = plan
+            self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
+        if all(map(search.state.closed, search.state.names)):
+            self.solved.append(counts)
+        return counts in self.solved

@@ -1,0 +1,148 @@
+"""CP-SAT on a purchase and its round together, for provisioning and consolidation."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final, Protocol
+
+from ...solver.deadline import monotonic
+from ...solver.search.scheduler import Method
+from ...solver.search.state import SearchState
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ...solver.backends.lexicographic import LexicographicResult
+    from ...solver.deadline import Deadline
+    from ...solver.plans.objective import TierValue
+    from .provision.trial import Counts
+
+# Pairs of a class and a node up to which the model pays, and up to which it has the first turn.
+_MAX_PAIRS: Final = 20_000
+_FEW_PAIRS: Final = 1_200
+
+
+class MasterProblem(Protocol):
+    """A model whose optimum bounds every purchase that is not `excluded`."""
+
+    excluded: list[Counts]
+
+    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
+        """Find the best purchase that is not excluded, with bounds of the tiers."""
+        ...
+
+
+@dataclass(kw_only=True)
+class BuyingState(SearchState, ABC):
+    """The state of a search whose plans buy nodes.
+
+    Attributes
+    ----------
+    trial_seconds : float
+        The time that the round after one purchase takes, without any search.
+    begin : callable
+        Called with each step's description.
+    solved : list
+        Purchases whose optimum is known, and no better than the best plan.
+    """
+
+    trial_seconds: float
+    begin: Callable[[str], None]
+    solved: list[Counts] = field(default_factory=list)
+
+    @property
+    @abstractmethod
+    def best_purchase(self) -> Counts:
+        """The purchase of the best plan."""
+
+    @abstractmethod
+    def useful_nodes(self) -> Counts:
+        """Return the most nodes of each offer that a plan as good as the best can use."""
+
+    @abstractmethod
+    def master_size(self, max_nodes: Counts) -> int:
+        """Return the pairs of a class and a node in the master problem."""
+
+    @abstractmethod
+    def master(self, max_nodes: Counts) -> MasterProblem:
+        """Build the master problem."""
+
+    @abstractmethod
+    def solve_purchase(self, counts: Counts, seconds: float) -> bool:
+        """Search the round after a purchase, and offer the result; return whether it is proven."""
+
+
+class JointModel(Method):
+    """The master problem proposes a purchase. Solving its round confirms it, or adds a no-good cut."""
+
+    name = "CP-SAT"
+    parallel = True
+    state: BuyingState
+
+    def _size(self) -> int:
+        return self.state.master_size(self.state.useful_nodes())
+
+    def applies(self, tier: int) -> bool:
+        """Whether the model is small enough to pay. It works on all tiers at once."""
+        return not any(self.state.gaps()[:tier]) and self._size() <= _MAX_PAIRS
+
+    def is_urgent(self, tier: int) -> bool:
+        """Whether the model is small, and has had no turn."""
+        return not self.state.tally(self.name).turns and self._size() <= _FEW_PAIRS
+
+    def first_budget(self) -> float:
+        """Return a good share of the time: a turn does not continue the previous one."""
+        size = self._size()
+        return (0.1 * self.state.options.time_limit if size <= _FEW_PAIRS else 0) + 1 + 2e-4 * size
+
+    def run(self, tier: int, deadline: Deadline) -> bool:
+        """Evaluate proposals until the model's optimum is no better than the best plan."""
+        state = self.state
+        state.flush()
+        state.begin("round and purchase as one model")
+        max_nodes, start = state.useful_nodes(), monotonic()
+        master = state.master(max_nodes)
+        deadline = min(deadline, state.deadline.reserving(1.5 * state.trial_seconds))
+        while not (deadline.expired or state.interrupted):
+            master.excluded = [counts for counts in state.solved if all(map(int.__le__, counts, max_nodes))]
+            result, counts = master.search(deadline)
+            state.interrupted |= result.interrupted
+            if result.infeasible:
+                # The best plan is feasible. Unless it was excluded, the model is too tight to prove anything.
+                if state.best_purchase in master.excluded:
+                    self._record(state.incumbent.valuation.by_name())
+                break
+            if self._record(result.bounds) or counts is None or counts in master.excluded:
+                break
+            seconds = min(monotonic() - start + deadline.remaining, state.deadline.remaining) / 2
+            is_solved = state.solve_purchase(counts, seconds)
+            if self._record(result.bounds) or not (result.optimal and is_solved):
+                break
+            if counts not in state.solved:
+                state.solved.append(counts)
+        return deadline.remaining < 0.1 * (monotonic() - start)
+
+    def _record(self, master_bounds: Mapping[str, int]) -> bool:
+        """Record the master problem's bounds; return whether all tiers are closed."""
+        state = self.state
+        state.flush()
+        bounds = bounds_of_all_purchases(state.incumbent.valuation.tiers, master_bounds)
+        for tier, (name, bound) in enumerate(bounds.items()):
+            state.add_bound(name, bound, state.above(tier))
+        return not any(state.gaps())
+
+
+def bounds_of_all_purchases(best: Sequence[TierValue], master_bounds: Mapping[str, int]) -> dict[str, int]:
+    """Extend bounds to the excluded purchases, which are proven no better than the `best` plan."""
+    bounds: dict[str, int] = {}
+    for tier in best:
+        if tier.name not in master_bounds:
+            break
+        better = max if tier.sense == "max" else min
+        bounds[tier.name] = better(master_bounds[tier.name], tier.value)
+        if bounds[tier.name] != tier.value:
+            break
+        if master_bounds[tier.name] != tier.value:  # no other purchase reaches the best plan in this tier
+            return {each.name: each.value for each in best}
+    return bounds

@@ -1,0 +1,105 @@
+"""A purchase in the aggregate relaxation. Equivalent offers are one type, and dominated types are omitted."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....framework.rules.groups import group_of
+from ....models import tiers
+from ...packing.aggregate.dimensions import capacity_tables
+from ...packing.aggregate.relaxation import AggregateRelaxation
+from ...packing.priced_model import NODES, NodeChoice
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Mapping
+
+    from ....framework.definitions.arrays import Ints
+    from .supply import Supply
+    from .trial import Counts
+
+
+@dataclass
+class _NodeType:
+    """Offers of one price whose nodes are equivalent for all pending pods.
+
+    Attributes
+    ----------
+    node : int
+        A node of the sample that represents them.
+    capacity, pod_limits : int[D], int64[C]
+    max_nodes : int
+    """
+
+    node: int
+    offers: list[int]
+    price: int
+    capacity: Ints
+    pod_limits: Ints
+    max_nodes: int = 0
+
+    def dominates(self, other: _NodeType, sizes: Ints) -> bool:
+        """Whether it can replace every node of a type that costs no less, given the classes' sizes."""
+        is_unlimited = self.max_nodes >= sizes[self.pod_limits > 0].sum()
+        return bool(
+            is_unlimited
+            and (self.pod_limits >= other.pod_limits).all()
+            and (self.capacity >= other.capacity).all()
+        )
+
+
+class PurchaseRelaxation(AggregateRelaxation):
+    """The aggregate relaxation of all purchases with at most `max_nodes` of each offer."""
+
+    def __init__(self, supply: Supply, max_nodes: Counts) -> None:
+        self._supply, self._types, sample = supply, _node_types(supply, max_nodes), supply.sample
+        offers = {node_type.node: node_type.max_nodes for node_type in self._types}
+        prices, budget = np.zeros(sample.problem.cluster.n_nodes, dtype=np.int64), supply.limits.budget
+        prices[sample.nodes] = supply.prices
+        nodes = np.array([*sample.existing, *offers], dtype=np.int64)
+        choice = NodeChoice(
+            names=[*supply.levels, tiers.PRICE, NODES],
+            nodes=nodes,
+            kept=np.isin(nodes, sample.existing),
+            prices=prices,
+            limits=[] if budget is None else [({each.node: each.price for each in self._types}, budget)],
+        )
+        placeable = np.array([len(pods) for pods in sample.placeable], dtype=np.int64)
+        super().__init__(sample.problem, choice, offers, placeable)
+
+    def purchase(self, used: Mapping[int, int]) -> Counts:
+        """Return the purchase of a solution.
+
+        The nodes of a type are spread evenly over its offers, unless they take gangs that need one domain.
+        """
+        groups = (group_of(self.problem.cluster, cls.pod) for cls in self.problem.classes)
+        colocated = [c for c, group in enumerate(groups) if group and group.topology_keys]
+        limits = self._supply.limits
+        counts = limits.minimum
+        for node_type in self._types:
+            offers = node_type.offers
+            choices = [[k] for k in offers] if node_type.pod_limits[colocated].any() else [offers]
+            for _ in range(used.get(node_type.node, 0) - sum(limits.minimum[k] for k in offers)):
+                larger = (limits.one_more(choice, counts) for choice in choices)
+                counts = next((each for each in larger if each != counts), counts)
+        return counts
+
+
+def _node_types(supply: Supply, max_nodes: Counts) -> list[_NodeType]:
+    sample, types = supply.sample, dict["Hashable", _NodeType]()
+    capacity, pod_limits = capacity_tables(sample.problem)[0], sample.takes(sample.nodes)
+    for offer, (node, price) in enumerate(zip(sample.nodes.tolist(), supply.prices.tolist(), strict=True)):
+        if max_nodes[offer] and pod_limits[:, offer].any():
+            key = price, *capacity[:, node].tolist(), pod_limits[:, offer].tobytes()
+            node_type = types.setdefault(
+                key, _NodeType(node, [], price, capacity[:, node], pod_limits[:, offer])
+            )
+            node_type.offers.append(offer)
+            node_type.max_nodes += max_nodes[offer]
+    undominated, sizes = list[_NodeType](), sample.sizes
+    for node_type in sorted(types.values(), key=lambda each: (each.price, -int(each.pod_limits.sum()))):
+        if not any(other.dominates(node_type, sizes) for other in undominated):
+            undominated.append(node_type)
+    return undominated

@@ -1,0 +1,143 @@
+"""A round with moves in the aggregate relaxation, with the limits on moves and the bounds of other goals."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ....encoders.terms import Goal, Terms
+from ....models import tiers
+from ....solver.backends.sparse_rows import rows_of
+from ....solver.bounds.lp_relaxation import point
+from ...packing.aggregate.coverage import Coverage
+from ...packing.aggregate.dimensions import capacity_dimensions
+from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
+from .evenness import least_squares
+from .priced_moves import move_choice
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ortools.sat.python import cp_model
+
+    from ....encoders.problem import Problem
+    from ....solver.deadline import Deadline
+    from ....solver.options import SolveOptions
+    from ...packing.aggregate.relaxation import TierValues
+    from ...packing.priced_model import Limit
+
+# Seconds that the linear relaxation gets even after the deadline.
+_LP_SECONDS: Final = 1.0
+# The weight, in moves, of the most expensive node in `suggested_use`.
+_NODE_WEIGHT: Final = 10**6
+
+
+class MoveRelaxation(AggregateRelaxation):
+    """The aggregate relaxation of a problem with moves. Freeing a node moves all its pods."""
+
+    def __init__(
+        self, problem: Problem, names: Sequence[str], offers: Mapping[int, int] | None = None
+    ) -> None:
+        assert problem.mobility is not None
+        self._mobility, choice = problem.mobility, move_choice(problem, names)
+        limits = [*_group_minima(problem, offers or {}), *_eviction_limits(problem)]
+        super().__init__(problem, replace(choice, limits=limits), offers)
+        if self._mobility.goal == "admit":
+            self._add_admission_moves()
+        if self._mobility.most is not None:
+            self.variables.add_at_most(self.goals[tiers.MOVES].terms, self._mobility.most)
+
+    def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
+        """See `AggregateRelaxation`. The goal `spread` has a bound of its own."""
+        if self._mobility.goal != "spread" or self._mobility.waiting:
+            return super().solve(name, above, options, deadline)
+        squares = self._min_squares
+        if name == tiers.MOVES:
+            target = dict(above)["spread"]
+            return Optimum(next((moves for moves, value in enumerate(squares) if value <= target), None))
+        return Optimum(squares[-1] if name == "spread" else None)
+
+    @cached_property
+    def _min_squares(self) -> list[int]:
+        return least_squares(self.problem, self._mobility.limit)
+
+    def nodes_to_free(
+        self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()
+    ) -> list[int]:
+        """Return the nodes that `suggested_use` leaves unused."""
+        return [node for node, used in self.suggested_use(deadline, above, keep).items() if not used]
+
+    def suggested_use(
+        self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()
+    ) -> dict[int, float]:
+        """Return each optional node's fractional use, at the lowest cost and then with the fewest moves."""
+        rows = rows_of(self.restricted(self._model_within_domains, above))
+        rows.low[[self.variables.used[node].index for node in keep]] = 1
+        goal = self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES]
+        weights = np.abs(self.cost_vector(goal.terms, len(rows.low)))
+        cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
+        cost += self.cost_vector(self.goals[tiers.MOVES].terms, len(cost))
+        values = point(rows, cost, max(deadline.remaining, _LP_SECONDS))
+        return {} if values is None else self.used(values)
+
+    @cached_property
+    def _model_within_domains(self) -> cp_model.CpModel:
+        variables = self.variables.cloned()
+        coverage = Coverage(self.problem, variables, within_domains=True)
+        for dimension in capacity_dimensions(self.problem):
+            coverage.add_rows(dimension)
+        return variables.model
+
+    def _add_admission_moves(self) -> None:
+        """Admitting more pods than fit now requires moves.
+
+        Take the smallest request of any pending pod, and on each node the resource that admits the fewest
+        such pods. A pod that leaves makes way for at most its usage divided by that request, rounded up.
+        """
+        problem, variables = self.problem, self.variables
+        classes = [problem.classes[c] for c in variables.placed]
+        if not classes or not all(cls.bounded for cls in classes):
+            return
+        requests = [[*(0 if r in c.served else n for r, n in enumerate(c.request)), 1] for c in classes]
+        smallest = np.min(requests, axis=0)
+        resources = np.flatnonzero(smallest > 0)
+        free = np.maximum(np.vstack((problem.free_now, problem.slots_now)), 0)
+        fitting = (free[resources] // smallest[resources, None]).astype(np.int64)
+        fitting_now, pods_by_gain = 0, Counter[int]()
+        for node in np.flatnonzero(np.logical_or.reduce([cls.mask for cls in classes])).tolist():
+            fitting_now += int(fitting[:, node].min())
+            scarcest = int(resources[fitting[:, node].argmin()])
+            for victim in problem.victims_on.get(node, ()):
+                usage = int((*victim.usage, 1)[scarcest])
+                pods_by_gain[-(-usage // int(smallest[scarcest]))] += victim.size
+        indices = np.array(list(variables.placed))
+        moves, excess = Terms(), variables.placed_terms(indices, np.ones_like(indices))
+        for gain, pods in sorted(pods_by_gain.items()):
+            variable = variables.model.new_int_var(0, pods, f"moved[{gain}]")
+            moves.add(variable, pods)
+            excess.add(variable, pods, -gain)
+        variables.add_at_most(excess, fitting_now)
+        self.goals[tiers.MOVES] = Goal(tiers.MOVES, "min", moves, 0, moves.high)
+
+
+def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit]:
+    """Yield the minimum size of each node group, as far as the offers reach it."""
+    assert problem.mobility is not None
+    for nodes, max_freed in problem.mobility.floors:
+        yield dict.fromkeys(nodes, -1), -min(len(nodes) - max_freed, sum(offers.get(n, 1) for n in nodes))
+
+
+def _eviction_limits(problem: Problem) -> Iterator[Limit]:
+    """Yield the retry limits of Jobs and the quotas. The pods of an unused node count against them."""
+    assert problem.mobility is not None
+    limits = [(dict.fromkeys(job.pods, 1), job.retries) for job in problem.mobility.retry_limits]
+    limits += [(dict(quota.growth), quota.free) for quota in problem.mobility.rules.allowances.quotas]
+    for amounts, limit in limits:
+        weights = Counter[int]()
+        for pod, amount in amounts.items():
+            weights[int(problem.state.node_of[pod])] -= amount
+        yield weights, limit + weights.total()

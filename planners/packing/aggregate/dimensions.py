@@ -1,0 +1,102 @@
+"""The amounts that nodes supply and pods consume: resources, and places for pods that exclude each other."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from ....encoders.moves import leavers_of
+from ....solver.arrays.capacities import Capacities, capacities_of
+from ..exclusion import exclusive_classes, occupied_nodes
+from .spread import host_ceilings
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....encoders.problem import Problem
+    from ....framework.definitions.arrays import Bools, Ints
+
+
+class Dimension(NamedTuple):
+    """In every plan, the pods on a node consume no more than its supply.
+
+    Attributes
+    ----------
+    supply : int[N]
+        The free amount once all victims have left.
+    demand : int[C]
+        The consumption of a placed pod.
+    usage : int[V]
+        The minimum consumption of a movable pod, whether it stays or moves. Zero for other victims.
+    """
+
+    supply: Ints
+    demand: Ints
+    usage: Ints
+
+
+def _capacities(problem: Problem) -> Capacities:
+    return capacities_of(problem) if problem.fits_in_64_bits else _unbounded_capacities(problem)
+
+
+def capacity_tables(problem: Problem) -> tuple[Ints, Ints]:
+    """Return the supply (D, N) and the demand (C, D) of the resources, slots, volumes and devices."""
+    capacities = _capacities(problem)
+    supply, sizes = (
+        np.maximum(capacities.free, 0),
+        np.array([v.size for v in problem.victims], dtype=np.int64),
+    )
+    np.add.at(supply.T, [victim.node for victim in problem.victims], capacities.release * sizes[:, None])
+    return supply, capacities.demand
+
+
+def capacity_dimensions(problem: Problem) -> list[Dimension]:
+    """Return the dimensions of `capacity_tables`."""
+    (supply, demand), release = capacity_tables(problem), _capacities(problem).release
+    usage = np.zeros_like(release)
+    for index, victims in leavers_of(problem).items():
+        indices = [victim.index for victim in victims]
+        usage[indices] = np.minimum(release[indices], demand[index])
+    return [Dimension(*columns) for columns in zip(supply, demand.T, usage.T, strict=True)]
+
+
+def _unbounded_capacities(problem: Problem) -> Capacities:
+    """Return the resources alone, as Python integers."""
+    shape = -1, len(problem.free_now)
+    demand = [[0 if r in cls.served else n for r, n in enumerate(cls.request)] for cls in problem.classes]
+    return Capacities(
+        free=problem.free_now,
+        demand=np.array(demand, dtype=object).reshape(shape),
+        release=np.array([victim.usage for victim in problem.victims], dtype=object).reshape(shape),
+        uncounted=frozenset(),
+    )
+
+
+def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension]:
+    """Yield the limits on pods per node: in total, from anti-affinity and host ports, and from spread.
+
+    Nodes that are not `existing` may be absent, or be bought many times.
+    """
+    cluster, leavers = problem.cluster, leavers_of(problem)
+    homes = np.array([victim.node for victim in problem.victims], dtype=np.int64)
+    sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
+
+    def dimension(limits: Ints, classes: list[int], victims: list[int]) -> Dimension:
+        """A node may stay above its limit, but then it receives no such pod."""
+        demand, usage = np.zeros(len(problem.classes), dtype=np.int64), np.zeros_like(sizes)
+        demand[classes], usage[victims] = 1, 1
+        running = np.bincount(homes[victims], sizes[victims], len(limits)).astype(np.int64)
+        return Dimension(np.maximum(limits, running), demand, usage)
+
+    total = np.full(cluster.n_nodes, sum(cls.size for cls in problem.classes))
+    yield dimension(
+        total, [cls.index for cls in problem.classes], [v.index for each in leavers.values() for v in each]
+    )
+    for classes, members, keyed in exclusive_classes(problem):
+        if keyed.all() or not any((cls.mask & ~keyed).any() for cls in classes):
+            victims = (victim for cls in classes for victim in leavers.get(cls.index, ()))
+            counted = [v.index for v in victims if members[cluster.unit_of[v.pod]]]
+            yield dimension(~occupied_nodes(problem, members) * 1, [cls.index for cls in classes], counted)
+    for cls, limits, counted in host_ceilings(problem, existing):
+        yield dimension(limits, [cls.index], counted)

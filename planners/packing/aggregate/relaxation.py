@@ -1,0 +1,163 @@
+"""An integer program over the nodes in use and the placed pods of each class (docs/algorithms.md).
+
+Its rows are sums of the rows of single nodes, so its optimum bounds every plan. It ignores pod affinity,
+groups and the order of steps.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from ....encoders.moves import waiting
+from ....encoders.terms import Goal, Terms
+from ....models import tiers
+from ....solver.backends.lexicographic import solve_lexicographic
+from ....solver.backends.lp import solve_rows
+from ....solver.backends.sparse_rows import rows_of
+from ....solver.bounds.lp_relaxation import linear, safe_bound
+from ..priced_model import NODES
+from .coverage import Coverage
+from .dimensions import capacity_dimensions, counting_dimensions
+from .pools import add_pool_rows
+from .variables import Variables
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ortools.sat.python import cp_model
+
+    from ....encoders.problem import Problem
+    from ....framework.definitions.arrays import Ints
+    from ....solver.bounds.safe_bounds import Floats
+    from ....solver.deadline import Deadline
+    from ....solver.options import SolveOptions
+    from ..priced_model import NodeChoice
+
+    TierValues = Iterable[tuple[str, int]]
+
+# Seconds that the linear relaxation gets even after the deadline: a base, and more for each variable.
+_LP_SECONDS: Final = 1.0
+_LP_SECONDS_PER_VARIABLE: Final = 1e-4
+
+
+class Optimum(NamedTuple):
+    """A tier's bound, if one was proven, and the copies in use of each optional node in a good solution."""
+
+    bound: int | None = None
+    used: dict[int, int] | None = None
+    is_exact: bool = False
+
+
+class AggregateRelaxation:
+    """The relaxation of one choice of nodes.
+
+    Parameters
+    ----------
+    offers : mapping, optional
+        The nodes of the choice that are bought, each with the most copies of it.
+    max_placed : int64[C], optional
+        An upper bound on the pending pods of each class that a plan places.
+
+    Attributes
+    ----------
+    goals : dict
+        The tiers of the choice that it bounds, by name.
+    """
+
+    def __init__(
+        self,
+        problem: Problem,
+        choice: NodeChoice,
+        offers: Mapping[int, int] | None = None,
+        max_placed: Ints | None = None,
+    ) -> None:
+        self.problem, self.choice = problem, choice
+        if max_placed is None:
+            max_placed = np.array([_max_placed(problem, c, offers) for c in range(len(problem.classes))], int)
+        self.variables = variables = Variables(choice, offers or {}, max_placed)
+        coverage = Coverage(problem, variables)
+        for dimension in *capacity_dimensions(problem), *counting_dimensions(problem, variables.existing):
+            coverage.add_rows(dimension)
+        if problem.mobility is None:  # with moves, the pools would need a variable for each running pod
+            add_pool_rows(problem, variables)
+        for weights, limit in choice.limits:
+            by_node = np.zeros(len(variables.copies), dtype=np.int64)
+            by_node[list(weights)] = list(weights.values())
+            variables.add_at_most(variables.node_terms(by_node), limit)
+        self.goals = {name: self._goal(name) for name in choice.names}
+
+    def _goal(self, name: str) -> Goal:
+        variables, problem = self.variables, self.problem
+        if name == tiers.PRICE:
+            terms = variables.node_terms(self.choice.prices)
+        elif name in (NODES, "pack"):
+            terms = variables.node_terms((~variables.existing | (name == "pack")).astype(np.int64))
+        elif name == tiers.FREE_NODES:
+            terms = self._unused_terms(np.ones_like(variables.copies))
+        elif name == tiers.MOVES:
+            homes = [victim.node for victim in problem.victims for _ in victim.pods]
+            terms = self._unused_terms(np.bincount(homes, minlength=len(variables.copies)))
+        else:
+            classes = [c for c in variables.placed if tiers.scheduled(problem.classes[c].priority) == name]
+            terms = variables.placed_terms(np.array(classes, dtype=np.int64), np.ones(len(classes), np.int64))
+        is_cost = name in (tiers.PRICE, NODES, "pack", tiers.MOVES)
+        return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
+
+    def _unused_terms(self, weights: Ints) -> Terms:
+        return Terms(constant=int(weights @ self.variables.copies)).extend(
+            self.variables.node_terms(weights), -1
+        )
+
+    def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
+        """Optimise a tier over the plans that are no worse than some values of other tiers.
+
+        The linear relaxation comes first, since CP-SAT may find nothing in time. Its solution is rounded up.
+        """
+        if (goal := self.goals.get(name)) is None:
+            return Optimum()
+        model = self.restricted(self.variables.model, above)
+        rows, sign = linear(rows_of(model)), 1 if goal.sense == "min" else -1
+        cost = self.cost_vector(goal.terms, len(rows.low)) * sign
+        min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
+        duals, values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
+        bounds = [] if duals is None else [safe_bound(rows, cost, duals) + sign * goal.terms.constant]
+        values = None if values is None else np.ceil(values - 1e-6)
+        result = solve_lexicographic(model, [goal], options, deadline)
+        if result.interrupted:
+            raise KeyboardInterrupt
+        if result.infeasible:
+            return Optimum(is_exact=True)
+        if result.solution is not None:
+            bounds.append(sign * result.bounds[name])
+            if values is None or result.optimal or cost @ np.array(result.solution, float) <= cost @ values:
+                values = np.array(result.solution, dtype=float)
+        used = None if values is None else {n: int(count) for n, count in self.used(values).items()}
+        return Optimum(sign * max(bounds) if bounds else None, used, result.optimal)
+
+    def restricted(self, model: cp_model.CpModel, values: TierValues) -> cp_model.CpModel:
+        """Return a copy of a model in which the tiers that it bounds are no worse than some values."""
+        model = model.clone()
+        for name, value in values:
+            if (goal := self.goals.get(name)) is not None:
+                expression = goal.terms.expression()
+                model.add(expression >= value if goal.sense == "max" else expression <= value)
+        return model
+
+    def used(self, values: Floats) -> dict[int, float]:
+        """Return the copies in use of each optional node, given the values of all variables."""
+        return {node: round(values[variable.index], 6) for node, variable in self.variables.used.items()}
+
+    @staticmethod
+    def cost_vector(terms: Terms, size: int) -> Ints:
+        """Return the coefficient of each variable in an expression."""
+        cost = np.zeros(size, dtype=np.int64)
+        cost[[variable.index for variable in terms.variables]] = terms.coefficients
+        return cost
+
+
+def _max_placed(problem: Problem, index: int, offers: Mapping[int, int] | None) -> int:
+    cls = problem.classes[index]
+    pods = waiting(problem, cls)
+    return pods if pods and offers and cls.mask[list(offers)].any() else min(pods, cls.placeable)

@@ -1,0 +1,69 @@
+"""The limits that topology spread sets on the pods in each domain.
+
+With at most T matching pods in D domains, a binding sees a minimum of at most (T − 1) // D. So no domain
+grows beyond that plus maxSkew, and each must hold the pods that the others cannot.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....encoders.moves import leavers_of
+from ....encoders.topology_spread import spread_groups
+from ....framework.definitions import names
+from ....framework.rules.spread import hard_constraints
+from ....models.kubernetes.node import HOSTNAME
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....encoders.problem import PodClass, Problem, VictimClass
+    from ....encoders.topology_spread import SpreadGroup
+    from ....framework.definitions.arrays import Bools, Ints
+
+
+def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Bools, int]]]:
+    """Return, by class, disjoint node sets with the fewest running pods or replacements that end there.
+
+    Nodes that are not `existing` may be absent, or be bought many times.
+    """
+    floors = dict[int, list[tuple["Bools", int]]]()
+    for group, cls, domain_of, victims, ceiling in _ceilings(problem, existing):
+        if group.constraint.topology_key != HOSTNAME:
+            running = Counter(domain_of[victim.node] for victim in victims for _ in victim.pods)
+            limits = {domain: max(ceiling, running[domain]) for domain in group.domains}
+            spare = sum(limits.values()) - running.total()
+            if minima := [(domain_of == d, limit - spare) for d, limit in limits.items() if limit > spare]:
+                floors[cls.index] = minima
+    return floors
+
+
+def host_ceilings(problem: Problem, existing: Bools) -> Iterator[tuple[PodClass, Ints, list[int]]]:
+    """Yield each class that spreads over nodes, its limit on each node, and the victims that count."""
+    for group, cls, domain_of, victims, ceiling in _ceilings(problem, existing):
+        if group.constraint.topology_key == HOSTNAME:
+            yield cls, ceiling * (cls.mask & (domain_of >= 0)), [victim.index for victim in victims]
+
+
+def _ceilings(
+    problem: Problem, existing: Bools
+) -> Iterator[tuple[SpreadGroup, PodClass, Ints, list[VictimClass], int]]:
+    """Yield a constraint, a carrier class, each node's domain, the counted victims and the ceiling."""
+    leavers = leavers_of(problem)
+    for group in spread_groups(problem, hard_constraints):
+        matching, domain_of = group.matching, np.where(group.eligible, group.domain_of, -1).astype(np.int64)
+        domains = len(np.unique(domain_of[existing & (domain_of >= 0)]))
+        if not domains or matching.fixed[~existing].any():
+            continue
+        counted = {v.index for v in matching.victims}
+        replaced = {v.index for cls in matching.classes for v in leavers.get(cls.index, ())}
+        total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
+        total += sum(problem.victims[v].size for v in counted - replaced)
+        ceiling = (total - 1) // domains + group.constraint.max_skew
+        for cls in problem.asking(names.POD_TOPOLOGY_SPREAD, group.counted_carriers):
+            victims = [v for v in leavers.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
+            if not (cls.mask & (domain_of < 0) & (group.domain_of >= 0)).any():
+                yield group, cls, domain_of, victims, ceiling

@@ -1,0 +1,80 @@
+"""The variables of the aggregate relaxation: the nodes in use, and the placed pods of each class."""
+
+from __future__ import annotations
+
+from copy import copy
+from typing import TYPE_CHECKING
+
+import numpy as np
+from ortools.sat.python import cp_model
+
+from ....encoders.linear import add_at_most
+from ....encoders.terms import Terms
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ....framework.definitions.arrays import Ints
+    from ..priced_model import NodeChoice
+
+
+class Variables:
+    """A CP-SAT model with its variables.
+
+    Attributes
+    ----------
+    copies : int64[N]
+        How many equal nodes each node of the problem represents; 0 if it is not part of the choice.
+    existing, kept : bool[N]
+        The nodes that are not bought, and those that are in use in every plan.
+    optional : int64[K]
+        The other nodes of the choice.
+    used : dict
+        Optional node -> the number of its copies in use.
+    max_placed : int64[C]
+    placed : dict
+        Class -> the number of its pending pods that are placed.
+    """
+
+    def __init__(self, choice: NodeChoice, offers: Mapping[int, int], max_placed: Ints) -> None:
+        self.model, self.max_placed = cp_model.CpModel(), max_placed
+        self.copies, self.kept = np.zeros_like(choice.prices), np.zeros(len(choice.prices), dtype=np.bool_)
+        self.copies[choice.nodes], self.kept[choice.nodes] = 1, choice.kept
+        self.copies[list(offers)] = list(offers.values())
+        self.existing = (self.copies > 0) & ~np.isin(np.arange(len(self.copies)), list(offers))
+        self.optional = np.flatnonzero((self.copies > 0) & ~self.kept)
+        self.used = {
+            n: self.model.new_int_var(0, int(self.copies[n]), f"used[{n}]") for n in self.optional.tolist()
+        }
+        self.placed = {
+            c: self.model.new_int_var(0, pods, f"placed[{c}]")
+            for c, pods in enumerate(max_placed.tolist())
+            if pods
+        }
+
+    def cloned(self) -> Variables:
+        """Return the same variables in a copy of the model."""
+        clone = copy(self)
+        clone.model = self.model.clone()
+        return clone
+
+    def node_terms(self, weights: Ints) -> Terms:
+        """Return the total weight of the nodes in use, given each node's."""
+        nodes = self.optional[weights[self.optional] != 0]
+        constant = int(weights[self.kept] @ self.copies[self.kept])
+        variables = [self.used[n] for n in nodes.tolist()]
+        return Terms(variables, weights[nodes].tolist(), self.copies[nodes].tolist(), constant)
+
+    def placed_terms(self, classes: Ints, weights: Ints) -> Terms:
+        """Return the total weight of the placed pods of some classes."""
+        variables = [self.placed[c] for c in classes.tolist()]
+        return Terms(variables, weights.tolist(), self.max_placed[classes].tolist())
+
+    def require(self, load: Terms, supply: Ints) -> None:
+        """Add that the nodes in use supply a load."""
+        if load.high > int(supply[self.kept].sum()):
+            self.add_at_most(self.node_terms(-supply).extend(load), 0)
+
+    def add_at_most(self, terms: Terms, limit: int) -> None:
+        """Add an upper limit on an expression."""
+        add_at_most(self.model, terms.coefficients, terms.variables, terms.uppers, limit - terms.constant)
