@@ -1,4 +1,4 @@
-"""A round with moves as a choice of nodes (`planners.packing.priced_model`)."""
+"""A round with moves in the node relaxation."""
 
 from __future__ import annotations
 
@@ -10,44 +10,18 @@ import numpy as np
 
 from ....models import tiers
 from ....solver.arrays.model import OUT
-from ...packing.priced_model import NodeChoice, PricedModel, has_array_model
+from ...packing.priced_model import PricedModel, has_array_model
 from ...packing.priced_search import PricedSearch
+from .node_choice import is_modelled, move_choice
 from .value import free_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from ....encoders.problem import Problem
-    from ....framework.definitions.arrays import Bools
     from ....solver.arrays.model import Assignment
     from ....solver.deadline import Deadline
     from .state import MoveState
 
 # Pairs of a class and a node up to which the relaxation converges in time to help.
 _LARGEST_MODEL: Final = 400_000
-_MODELLED_TIERS: Final = (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
-
-
-def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
-    """Return the choice of nodes, with those tiers that count pods, nodes and prices."""
-    mobility, count = problem.mobility, problem.cluster.n_nodes
-    assert mobility is not None
-    modelled = [name for name in names if name.startswith("scheduled") or name in _MODELLED_TIERS]
-    return NodeChoice(
-        names=modelled[: modelled.index(tiers.MOVES) + 1],
-        nodes=np.arange(count),
-        kept=_kept_nodes(problem),
-        prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
-        limits=[(dict.fromkeys(nodes, -1), most - len(nodes)) for nodes, most in mobility.floors],
-    )
-
-
-def _kept_nodes(problem: Problem) -> Bools:
-    mobility, count = problem.mobility, problem.cluster.n_nodes
-    assert mobility is not None
-    if mobility.goal == "pack":
-        return np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=count) > 0
-    return mobility.kept if mobility.goal in ("free-nodes", "cheapest") else np.ones(count, dtype=np.bool_)
 
 
 class PricedMoves(PricedSearch):
@@ -66,7 +40,7 @@ class PricedMoves(PricedSearch):
         name = state.names[tier]
         return (
             mobility.goal in ("admit", "free-nodes", "cheapest", "pack")
-            and (name.startswith("scheduled") or name in _MODELLED_TIERS)
+            and is_modelled(name)
             and tier <= state.names.index(tiers.MOVES)
             and state.large
             and state.decisions <= _LARGEST_MODEL

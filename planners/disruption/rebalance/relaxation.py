@@ -17,7 +17,7 @@ from ...packing.aggregate.coverage import Coverage
 from ...packing.aggregate.dimensions import capacity_dimensions
 from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
 from .evenness import least_squares
-from .priced_moves import move_choice
+from .node_choice import move_choice
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

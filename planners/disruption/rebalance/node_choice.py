@@ -1,0 +1,43 @@
+"""A round with moves as a choice of nodes, for both relaxations."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ....models import tiers
+from ...packing.priced_model import NodeChoice
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....encoders.problem import Problem
+    from ....framework.definitions.arrays import Bools
+
+
+def is_modelled(name: str) -> bool:
+    """Whether a tier counts pods, nodes or prices."""
+    return name.startswith("scheduled") or name in (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
+
+
+def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
+    """Return the choice of nodes, with the modelled tiers down to the moves."""
+    mobility, count = problem.mobility, problem.cluster.n_nodes
+    assert mobility is not None
+    modelled = [name for name in names if is_modelled(name)]
+    return NodeChoice(
+        names=modelled[: modelled.index(tiers.MOVES) + 1],
+        nodes=np.arange(count),
+        kept=_kept_nodes(problem),
+        prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
+        limits=[(dict.fromkeys(nodes, -1), most - len(nodes)) for nodes, most in mobility.floors],
+    )
+
+
+def _kept_nodes(problem: Problem) -> Bools:
+    mobility, count = problem.mobility, problem.cluster.n_nodes
+    assert mobility is not None
+    if mobility.goal == "pack":
+        return np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=count) > 0
+    return mobility.kept if mobility.goal in ("free-nodes", "cheapest") else np.ones(count, dtype=np.bool_)
