@@ -328,12 +328,15 @@ def test_rules_of_devices_that_do_not_keep_the_pod_are_refused(kind):
 
 @pytest.mark.parametrize("seed", range(24))
 def test_a_search_with_devices_finds_what_the_search_of_all_plans_finds(seed):
-    snapshot = tiny_devices(seed)
+    snapshot, compared = tiny_devices(seed), False
     for info in build_cluster(snapshot).pods:
         asked = build_cluster(replace(snapshot, asked=(info.key,)))
         if info.index not in asked.pending or (found := places_any(asked)) is None:
             continue
         assert found == all_plans.places_any(asked), words(snapshot, f"{info.key} has a place: {found}")
+        compared = True
+    if not compared:
+        pytest.skip("the search handles the claims of no pending pod")
 
 
 @pytest.mark.parametrize(

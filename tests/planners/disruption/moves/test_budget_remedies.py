@@ -42,7 +42,9 @@ def test_each_field_with_its_least_value(spec, healthy, broken, fields):
         assert name[:7] in each.words
 
 
-@pytest.mark.parametrize("spec, healthy, broken, fields", CASES.values(), ids=CASES)
+@pytest.mark.parametrize(
+    "spec, healthy, broken, fields", [pytest.param(*case, id=name) for name, case in CASES.items() if case[3]]
+)
 def test_every_remedy_opens_the_budget_and_less_does_not(spec, healthy, broken, fields):
     def allowed(field, value):
         pods = [WEB.named(f"web-{k}") for k in range(healthy + (value if field == "healthy" else 0))]
