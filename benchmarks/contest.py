@@ -190,7 +190,7 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
     fault = next(iter(inadmissible(cluster, outcome.moves)), None)
     value = valuate(cluster, outcome)
     if fault is not None or not value.guarded:
-        return {**told, "note": f"no plan: {fault or 'a guarded victim violates its budget'}"}
+        return {**told, "note": f"no plan: {fault or 'a guarded victim violates its PDB'}"}
     return {
         **told,
         "values": value.by_name(),

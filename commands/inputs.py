@@ -197,7 +197,7 @@ limit_options = options(
         "--max-violations",
         type=click.IntRange(min=0),
         metavar="N",
-        help="Let at most N evictions violate a disruption budget.  [default: any number]",
+        help="Let at most N evictions violate a PodDisruptionBudget.  [default: any number]",
     ),
     click.option(
         "--never-evict",

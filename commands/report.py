@@ -151,7 +151,7 @@ def _snapshot(rounds: Rounds | Planned, named: Sequence[str], choices: Mapping[s
 
 def _missing_instance_note(name: str) -> str:
     """Return the note for a result whose instance is unavailable."""
-    adds = "adds capacities, constraints and budgets"
+    adds = "adds capacities, constraints and PDBs"
     if name == "live" or name.startswith("live:"):
         return (
             f"the live cluster {name} may have changed; solving a snapshot and passing it as "

@@ -82,7 +82,7 @@ def comparison_conclusion(comparison: Comparison) -> str:
         return f"Greedy strands {lost} of priority {priority} that can run{pods}."
     if kind == "violations":
         evictions = count(tier.greedy, "eviction")
-        return f"Greedy violates budgets with {evictions} for priority {priority}; {_enough(tier)}."
+        return f"Greedy violates PDBs with {evictions} for priority {priority}; {_enough(tier)}."
     return f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim}; {_enough(tier)}."
 
 

@@ -77,8 +77,8 @@ def _tiers(found: Consolidation) -> list[RenderableType]:
         )
         for tier, other in zip(found.optimal.tiers, found.heuristic.tiers, strict=True)
     ]
-    columns = ("goal", "value", "bound", "one node at a time", "proof")
-    return section("Goals, most important first", columns, rows, (1, 2, 3))
+    columns = ("tier", "value", "bound", "one node at a time", "proof")
+    return section("Tiers, most important first", columns, rows, (1, 2, 3))
 
 
 def _moves(plan: ConsolidationPlan) -> list[RenderableType]:

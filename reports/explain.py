@@ -140,5 +140,5 @@ def _eviction(preemption: Mapping[str, Any] | None) -> str:
 def _victims(preemption: Mapping[str, Any]) -> str:
     names = listed((victim["pod"] for victim in preemption["victims"]), 4)
     broken = preemption["violations"]
-    beyond = f" ({count(broken, 'budget violation')})" if broken else ""
+    beyond = f" ({count(broken, 'PDB violation')})" if broken else ""
     return f"{names} would be evicted{beyond}"

@@ -31,9 +31,9 @@ GAUGES: Final[Mapping[str, _Kind]] = {
     "kubestow_pods_placed": _Kind("Pending pods that the round places", "scheduler"),
     "kubestow_pods_admitted_by_moves": _Kind("Further pending pods that moving running pods would admit"),
     "kubestow_evictions": _Kind("Pods that the round evicts", "scheduler"),
-    "kubestow_budget_violations": _Kind("Evicted pods that violate a disruption budget", "scheduler"),
+    "kubestow_budget_violations": _Kind("Evicted pods that violate a PDB", "scheduler"),
     "kubestow_needless_evictions": _Kind("Evictions by greedy in excess of the best plan's"),
-    "kubestow_needless_budget_violations": _Kind("Budget violations by greedy in excess of the best plan's"),
+    "kubestow_needless_budget_violations": _Kind("PDB violations by greedy in excess of the best plan's"),
     "kubestow_round_proven": _Kind("Whether every tier of the best plan is proven optimal"),
     "kubestow_tier_gap": _Kind("Gap between a tier's value and its bound, 0 if proven optimal", "tier"),
     "kubestow_fragmentation_ratio": _Kind(

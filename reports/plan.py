@@ -47,7 +47,7 @@ def summary(plan: Plan) -> str:
     parts = [
         f"{placed} of {count(placed + len(plan.unschedulable), 'pod')} scheduled",
         count(len(plan.evictions), "eviction"),
-        count(violations, "budget violation"),
+        count(violations, "PDB violation"),
     ]
     applied = sum(fallback.applied for fallback in plan.fallbacks)
     if applied:
@@ -127,7 +127,7 @@ def limited(limits: Limits) -> str:
     if limits.max_evictions is not None:
         parts.append(_at_most(limits.max_evictions, "eviction"))
     if limits.max_violations is not None:
-        parts.append(_at_most(limits.max_violations, "budget violation"))
+        parts.append(_at_most(limits.max_violations, "PDB violation"))
     if limits.never_evict:
         parts.append(f"never evicted: {', '.join(limits.never_evict)}")
     return "; ".join(parts)

@@ -11,7 +11,7 @@ from .workloads import PodNames
 
 
 def provision_report(found: Provision) -> RenderableType:
-    """Return the report: the purchase, a row for each group and for each node, goals, heuristics."""
+    """Return the report: the purchase, a row for each group and for each node, tiers, baselines."""
     return Group(
         Text.assemble((found.instance, "bold"), ": nodes to buy"),
         *_headlines(found),
@@ -37,7 +37,7 @@ def _headlines(found: Provision) -> list[RenderableType]:
         warning = f"only if pods are steered: {greedy}, and no purchase was found that suits it"
         return [Text(f"  {best}", style="bold"), Text(f"  {warning}", style="bold")]
     own = found.unsteered.purchase
-    placed = f"kube-scheduler places {count(own.scheduled, 'waiting pod')}"
+    placed = f"kube-scheduler places {count(own.scheduled, 'pending pod')}"
     return [
         Text(f"  {count(own.nodes, 'node')} for {money(own.price)}: {placed}", style="bold"),
         Text(f"  with steering, {best}"),
@@ -55,7 +55,7 @@ def _headline(found: Provision) -> str:
     purchase = found.purchase
     bought = f"{count(purchase.nodes, 'node')} for {money(purchase.price)}"
     limit = "" if found.max_price is None else f" of at most {money(found.max_price)}"
-    placed = f"{count(purchase.scheduled, 'waiting pod')} placed, {len(found.waiting)} left"
+    placed = f"{count(purchase.scheduled, 'pending pod')} placed, {len(found.waiting)} left"
     return f"{bought + limit if purchase.nodes else 'no nodes to buy'}: {placed}, {proof_of(found.tiers)}"
 
 
@@ -72,11 +72,11 @@ def proof_of(tiers: tuple[PurchaseTier, ...]) -> str:
 
 def _saving(found: Provision) -> list[RenderableType]:
     if found.saved is None:
-        text = "the heuristics below place fewer pods" if found.heuristics else ""
+        text = "the baselines below place fewer pods" if found.heuristics else ""
     elif found.saved:
-        text = f"{money(found.saved)} less than the cheapest heuristic below"
+        text = f"{money(found.saved)} less than the cheapest baseline below"
     else:
-        text = "as cheap as the cheapest heuristic below"
+        text = "as cheap as the cheapest baseline below"
     return [Text(f"  {text}")] if text else []
 
 
@@ -111,7 +111,7 @@ def _tiers(found: Provision) -> list[RenderableType]:
         )
         for tier in found.tiers
     ]
-    return section("Goals, most important first", ("goal", "value", "bound", "proof"), rows, (1, 2))
+    return section("Tiers, most important first", ("tier", "value", "bound", "proof"), rows, (1, 2))
 
 
 def _heuristics(found: Provision) -> list[RenderableType]:

@@ -45,7 +45,7 @@ def _headline(found: Rebalance) -> list[RenderableType]:
     batches = "1 batch" if best.batches == 1 else f"{best.batches} batches"
     what = [count(len(best.moves), "move") + (f" in {batches}" if best.moves else "")]
     if found.goal == "admit":
-        what.append(f"{count(len(best.bindings), 'waiting pod')} placed")
+        what.append(f"{count(len(best.bindings), 'pending pod')} placed")
     elif best.freed:
         what.append(f"{count(len(best.freed), 'node')} emptied")
     proof = "proven optimal" if best.proven else _gap(found)

@@ -22,7 +22,7 @@ _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("attempts", lambda run: run["attempts"]["total"]),
     ("attempts wasted", lambda run: run["attempts"]["wasted"]),
     ("evictions", lambda run: run["evictions"]),
-    ("budget violations", lambda run: run["violations"]),
+    ("PDB violations", lambda run: run["violations"]),
     ("fallbacks", lambda run: run["fallbacks"]),
     ("node-hours", lambda run: f"{run['nodeHours']:.2f}"),
     ("hints evaluated", lambda run: run["hints"]["asked"]),

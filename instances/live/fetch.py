@@ -86,7 +86,7 @@ class Fetch:
         )
         if self._namespace:
             self.notes.append(
-                "only one namespace was listed: the capacity, budgets, claims and affinities of pods "
+                "only one namespace was listed: the capacity, PDBs, claims and affinities of pods "
                 "in other namespaces are ignored"
             )
         yield from (kind.to_manifest() for kind in self._kinds)

@@ -154,7 +154,7 @@ class _Applied:
         yield Request(
             step=number,
             action="delete",
-            about=f"delete pod {pod.pod}" + ("" if asks else f" of {len(pod.budgets)} budgets"),
+            about=f"delete pod {pod.pod}" + ("" if asks else f" of {len(pod.budgets)} PDBs"),
             verb="delete",
             path=place.path,
             content_type=_JSON,

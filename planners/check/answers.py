@@ -236,7 +236,7 @@ def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     if not fault and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
         return "the steps do not place it"
     if not fault and not valuate(cluster, outcome).guarded:
-        return "a guarded victim violates its budget"
+        return "a guarded victim violates its PDB"
     return fault or (_fault_of_summary(cluster, outcome, evidence) if cluster.asked else "")
 
 

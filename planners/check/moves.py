@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ...models.results.rebalance import Rebalancing
     from ...models.snapshot import Snapshot
 
-_EVERY_STEP: Final = "every step passes every filter and keeps every budget"
+_EVERY_STEP: Final = "every step passes every filter and keeps every PDB"
 _EMPTY: Final = "every node is cordoned and then empty"
 _NEVER: Final = "never-move"
 
@@ -55,7 +55,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return [Finding(_EVERY_STEP, False, str(error))]
     return [
         Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
-        Finding("fields other than the steps: prices, tiers, moves, heuristic", None, "not examined"),
+        Finding("fields other than the steps: prices, tiers, moves, baseline", None, "not examined"),
     ]
 
 

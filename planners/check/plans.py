@@ -61,7 +61,7 @@ def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     outcome = outcome_of(plan, moves, chosen_devices(cluster, plan))
     fault = next(inadmissible(cluster, moves), "")
     if not fault and not valuate(cluster, outcome).guarded:
-        fault = "a guarded victim violates its budget"
+        fault = "a guarded victim violates its PDB"
     if not fault:
         yield Finding("the plan is not admissible", False, "no rule of a plan is broken")
     elif plan.scheduler == "optimal" and greedy_outcome(cluster)[0].moves != tuple(moves):

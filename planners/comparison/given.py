@@ -64,7 +64,7 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
             raise ReplayFailure(f"{source}: {broken}")
     value = valuate(cluster, outcome, options.prefer, end=run.end)
     fault = next(
-        inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its budget"
+        inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its PDB"
     )
     if fault:
         notes.append(f"{source}: not admissible, so the bounds do not apply to it: {fault}")

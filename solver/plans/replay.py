@@ -269,7 +269,7 @@ def _faults_of_tiers(
 ) -> Iterator[str]:
     value = valuate(cluster, outcome, prefer, end=end)
     if plan.stats.admissible and not value.guarded:
-        yield "a guarded victim violates its budget, or the violation limit is exceeded"
+        yield "a guarded victim violates its PDB, or the violation limit is exceeded"
     stated = [(t.name, t.sense, t.value) for t in plan.tiers]
     if stated != [(t.name, t.sense, t.value) for t in value.tiers]:
         yield f"tiers {stated} do not match the recomputed values {[(t.name, t.value) for t in value.tiers]}"
@@ -280,7 +280,7 @@ def _faults_of_tiers(
             yield f"{tier.name} has value {tier.value} beyond its bound {tier.bound}"
     broken = {cluster.pods[v].key: budgets for v, budgets in value.violates.items()}
     if {e.pod: e.violates for e in plan.evictions if e.violates} != broken:
-        yield "violates does not match the budgets that the victims violate"
+        yield "violates does not match the PDBs that the victims violate"
     if any(t.proven != (t.value == t.bound) for t in plan.tiers):
         yield "a tier's proven flag contradicts its value and bound"
     if (plan.status == "OPTIMAL") != all(t.proven for t in plan.tiers):

@@ -35,7 +35,7 @@ def masked(text: str) -> str:
 def test_solve_without_an_instance_solves_the_first():
     assert masked(run("solve").stdout) == masked(run("solve", FIRST).stdout)
     assert run("solve").stdout.startswith(
-        f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 budget violations\n"
+        f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 PDB violations\n"
     )
 
 

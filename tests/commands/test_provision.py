@@ -31,7 +31,7 @@ def run(tmp_path):
 
 def test_the_purchase_stands_in_tables(run):
     text = run().stdout
-    assert "2 nodes for 4: 4 waiting pods placed, 0 left, proven" in text
+    assert "2 nodes for 4: 4 pending pods placed, 0 left, proven" in text
     assert "n-new-2" in text
 
 
@@ -48,7 +48,7 @@ def test_pods_outside_the_queue_count_as_left(run, spec, reason):
     file = run.folder / "cluster"
     file.write_text(f"{file.read_text()}\n---\n{json.dumps(extra)}")
     text = run().stdout
-    assert "2 nodes for 4: 4 waiting pods placed, 1 left" in text
+    assert "2 nodes for 4: 4 pending pods placed, 1 left" in text
     assert f"no node is bought for pods {reason}: default/extra" in text
     assert json.loads(run("--consolidate", "-o", "json").stdout)["waiting"] == ["default/extra"]
 
@@ -144,6 +144,6 @@ def test_report_and_changes_lead_with_the_purchase_that_suits_kube_scheduler(run
     pods = pod("a").req(cpu="1").times(2), pod("b").req(cpu="2")
     (run.folder / "cluster").write_text(manifest(cluster(*pods)))
     lines = run("--write-changes", "@buy.yaml").stdout.splitlines()
-    assert lines[1].strip() == "3 nodes for 6: kube-scheduler places 3 waiting pods"
-    assert lines[2].strip().startswith("with steering, 2 nodes for 4: 3 waiting pods placed")
+    assert lines[1].strip() == "3 nodes for 6: kube-scheduler places 3 pending pods"
+    assert lines[2].strip().startswith("with steering, 2 nodes for 4: 3 pending pods placed")
     assert "count: 3" in (run.folder / "buy.yaml").read_text()

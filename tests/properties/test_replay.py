@@ -209,7 +209,7 @@ def test_a_guarded_victim_may_not_violate():
             "objects": None,
         }
     )
-    with pytest.raises(ReplayFailure, match="a guarded victim violates its budget"):
+    with pytest.raises(ReplayFailure, match="a guarded victim violates its PDB"):
         replay(build_cluster(snapshot), forged)
 
 

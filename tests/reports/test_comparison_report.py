@@ -61,8 +61,8 @@ STRANDED = comparison(
 
 REPORT = """\
 dump.yaml
-  optimal: 4 of 4 pods scheduled, 0 evictions, 0 budget violations (proven optimal, 1.3 s)
-  greedy:  2 of 4 pods scheduled, 1 eviction, 1 budget violation
+  optimal: 4 of 4 pods scheduled, 0 evictions, 0 PDB violations (proven optimal, 1.3 s)
+  greedy:  2 of 4 pods scheduled, 1 eviction, 1 PDB violation
 
 Greedy strands 2 pods of priority 100 that can run: shop/web-1, shop/web-2.
 
@@ -96,7 +96,7 @@ def test_the_whole_report():
     "first, sentence",
     [
         (tier("violations[priority=7]", 0, 2, "min"),
-         "Greedy violates budgets with 2 evictions for priority 7; none is needed."),
+         "Greedy violates PDBs with 2 evictions for priority 7; none is needed."),
         (tier("evicted[priority=7,victim=-5]", 1, 3, "min"),
          "Greedy evicts 3 pods of priority -5; 1 is enough."),
         (tier("evicted[priority=7,victim=0]", 2, 3, "min"),

@@ -39,7 +39,7 @@ PLAN = {
 }  # fmt: skip
 
 REPORT = """\
-dump.yaml: 3 of 5 pods scheduled, 1 eviction, 1 budget violation, 1 fallback applied
+dump.yaml: 3 of 5 pods scheduled, 1 eviction, 1 PDB violation, 1 fallback applied
 proven optimal, 0.4 s, replayed in 4 steps
 For the best plan without PDB violations, add --max-violations 0.
 

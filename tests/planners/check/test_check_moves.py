@@ -10,7 +10,7 @@ from kubestow.cli import main
 
 DRAIN = ["drain", "drain-one-order", "--all-nodes", "--rolling", "1"]
 ADMIT = ["rebalance", "rebalance-gang", "--goal", "admit"]
-EVERY = "every step passes every filter and keeps every budget"
+EVERY = "every step passes every filter and keeps every PDB"
 
 
 @pytest.fixture(scope="module")
