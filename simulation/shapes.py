@@ -111,8 +111,9 @@ class Shapes:
         return old.spec is new.spec or self._spec(old).text == self._spec(new).text
 
     def keep(self, pods: Iterable[Pod]) -> None:
-        """Forget the specifications of all other pods; these have been asked about."""
-        self._specs = {id(pod.spec): self._specs[id(pod.spec)] for pod in pods}
+        """Forget the specifications of all other pods."""
+        live = {id(pod.spec) for pod in pods}
+        self._specs = {key: spec for key, spec in self._specs.items() if key in live}
 
     def criteria_met(self, pod: Pod) -> frozenset[str]:
         """Return the fallback criteria that hold for a pod now."""
