@@ -90,7 +90,7 @@ def solve(
         content = exported(solved, options, export_tier, str(export_model))
         with output_file(str(export_model)) as file:
             file.write_bytes(content)
-    plan = with_alternative(solved.plan, cluster.snapshot, options, observer(progress).watch)
+    plan = with_alternative(solved, options, observer(progress).watch)
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
@@ -199,14 +199,12 @@ def compare(
             without_evictions=without_evictions,
             given=given,
             diagnose=pending_causes,
+            without_violations=True,
             **hooks(progress),
         )
         plans = {
             key: with_preconditions(getattr(found, key), cluster.snapshot) for key in ("optimal", "greedy")
         }
-        plans["optimal"] = with_alternative(
-            plans["optimal"], cluster.snapshot, options, observer(progress).watch
-        )
         return Compared(noted(found.model_copy(update=plans), cluster.notes))
     version = release(against, "against")
     if without_evictions:

@@ -103,12 +103,13 @@ def violation_price(plan: Plan) -> list[str]:
     if (other := plan.without_violations) is None:
         violates = plan.scheduler == "optimal" and any(eviction.violates for eviction in plan.evictions)
         return ["For the best plan without PDB violations, add --max-violations 0."] if violates else []
-    best = "the best plan" if other.proven else "the best plan found"
+    best = "the best plan" if other.proven else "a plan"
+    caveat = "" if other.proven else "; a search with that option may do better"
     difference = ""
     if match := OF_LEVEL.fullmatch(other.first_difference or ""):
         difference = f", {abs(other.loss)} {'fewer' if other.loss > 0 else 'more'} at priority {match[2]}"
     pods = count(other.scheduled, "pod")
-    return [f"Without PDB violations (--max-violations 0), {best} places {pods}{difference}."]
+    return [f"Without PDB violations (--max-violations 0), {best} places {pods}{difference}{caveat}."]
 
 
 def inadmissible_text(plan: Plan) -> str:

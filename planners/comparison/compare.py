@@ -10,6 +10,7 @@ from ...models.progress import unwatched
 from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both_rounds
 from .given import score_given
+from .without_violations import with_alternative
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -30,6 +31,7 @@ def compare(
     watch: ProgressListener = unwatched,
     waited: float = 0.0,
     without_evictions: bool = False,
+    without_violations: bool = False,
     given: Placements | Plan | None = None,
     diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None = None,
 ) -> Comparison:
@@ -40,6 +42,8 @@ def compare(
     without_evictions : bool
         Whether to include the best plan without evictions. If the optimum evicts a pod, that plan is searched
         in the same way, with its own time limit.
+    without_violations : bool
+        Whether an optimum that violates a PDB includes the outcome of a plan that does not.
     given : Placements or Plan, optional
         A third scheduler's result. The search starts from it if it beats greedy.
     diagnose : callable, optional
@@ -52,7 +56,7 @@ def compare(
     greedy = baseline.plan
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
         greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
-    found = compared(best.plan, greedy)
+    found = compared(with_alternative(best, options, watch) if without_violations else best.plan, greedy)
     if scored:
         found = found.model_copy(update={"given": scored.plan})
     optimal = found.optimal

@@ -63,9 +63,7 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
         if broken_groups(cluster, outcome.placed, left):
             raise ReplayFailure(f"{source}: {broken}")
     value = valuate(cluster, outcome, options.prefer, end=run.end)
-    fault = next(
-        inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its PDB"
-    )
+    fault = next(inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its PDB")
     if fault:
         notes.append(f"{source}: not admissible, so the bounds do not apply to it: {fault}")
     outcome = replace(outcome, admissible=not fault)

@@ -7,54 +7,71 @@ from typing import TYPE_CHECKING, Final
 
 from ...models.plan import Plan, WithoutViolations
 from ...solver.api import solve_round
+from .sparing import spare_violating_victims
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...models.plan import Tier
     from ...models.progress import ProgressListener
-    from ...models.snapshot import Snapshot
     from ...solver.options import SolveOptions
+    from ...solver.plans.objective import TierValue
+    from ...solver.plans.outcome import SolvedRound
 
 _MIN_SHARE: Final = 0.25
 """The share of the time limit that must be left for the second search, and its share of a work limit."""
 
 
-def with_alternative(plan: Plan, snapshot: Snapshot, options: SolveOptions, watch: ProgressListener) -> Plan:
-    """Add the outcome of the best plan without violations, if this plan has any and the limit leaves time.
+def with_alternative(solved: SolvedRound, options: SolveOptions, watch: ProgressListener) -> Plan:
+    """Return the plan with the outcome of the best plan found without violations, if it has any.
 
-    Ctrl-C abandons the second search, and marks the plan as interrupted.
+    That is the plan itself without the steps that need a violation, unless the limit leaves time to search.
+    Ctrl-C abandons this step, and marks the plan as interrupted.
     """
+    plan = solved.plan
     if plan.stats.interrupted or not any(eviction.violates for eviction in plan.evictions):
         return plan
+    try:
+        alternative = _alternative(solved, options, watch)
+    except KeyboardInterrupt:
+        alternative = None
+    if alternative is None:
+        return plan.model_copy(update={"stats": plan.stats.model_copy(update={"interrupted": True})})
+    return plan.model_copy(update={"without_violations": alternative})
+
+
+def _alternative(
+    solved: SolvedRound, options: SolveOptions, watch: ProgressListener
+) -> WithoutViolations | None:
+    """Return the best outcome found without violations, or None if its search is interrupted."""
+    plan, cluster = solved.plan, solved.cluster
     seconds = options.time_limit - plan.stats.wall_seconds
     if plan.status != "OPTIMAL" if options.work_limit else seconds < _MIN_SHARE * options.time_limit:
-        return plan
+        spared, value = spare_violating_victims(solved)
+        evictions = sum(not cluster.pods[victim].terminating for victim in spared.victims)
+        return _summary(plan, value.tiers, len(spared.placed), evictions, proven=False)
     options = replace(
         options,
-        limits=replace(options.limits or snapshot.limits, violations=0),
+        limits=replace(cluster.snapshot.limits, violations=0),
         time_limit=options.time_limit if options.work_limit else seconds,
         work_limit=options.work_limit and _MIN_SHARE * options.work_limit,
         certifier=None,
     )
-    try:
-        other = solve_round(snapshot, options, watch=watch).plan
-    except KeyboardInterrupt:
-        other = None
-    if other is None or other.stats.interrupted:
-        return plan.model_copy(update={"stats": plan.stats.model_copy(update={"interrupted": True})})
-    return plan.model_copy(update={"without_violations": _outcome(plan, other)})
+    other = solve_round(cluster.snapshot, options, watch=watch).plan
+    if other.stats.interrupted:
+        return None
+    proven = other.status == "OPTIMAL"
+    return _summary(plan, other.tiers, len(other.placed()), len(other.evictions), proven=proven)
 
 
-def _outcome(plan: Plan, other: Plan) -> WithoutViolations:
+def _summary(
+    plan: Plan, tiers: Iterable[Tier | TierValue], scheduled: int, evictions: int, *, proven: bool
+) -> WithoutViolations:
     values = {tier.name: tier.value for tier in plan.tiers}
     losses = (
-        (tier.name, values[tier.name] - tier.value)
-        for tier in other.tiers
-        if tier.name.startswith("scheduled[")
+        (tier.name, values[tier.name] - tier.value) for tier in tiers if tier.name.startswith("scheduled[")
     )
     name, loss = next(((name, loss) for name, loss in losses if loss), (None, 0))
     return WithoutViolations(
-        scheduled=len(other.placed()),
-        evictions=len(other.evictions),
-        proven=other.status == "OPTIMAL",
-        first_difference=name,
-        loss=loss,
+        scheduled=scheduled, evictions=evictions, proven=proven, first_difference=name, loss=loss
     )

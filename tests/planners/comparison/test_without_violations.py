@@ -1,11 +1,22 @@
 """The line that says what a plan gains by violating PodDisruptionBudgets."""
 
+import pytest
+from support.generators.devices import small_mixed
+from support.generators.guards import tiny_guards
+from support.generators.rounds import small
+from support.generators.whole_groups import tiny_whole_trees, tiny_wholes
+from support.sweeps import few_or_all
+
 import kubestow as ks
 from kubestow.api.reporting import Report
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.progress import unwatched
 from kubestow.planners.comparison import without_violations
+from kubestow.planners.comparison.sparing import spare_violating_victims
 from kubestow.reports.html.reading import read_document
+from kubestow.solver.api import solve_greedy_round
+from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.replay import follow, inadmissible
 
 VIOLATING = "guard-at-the-value"
 LINE = "Without PDB violations (--max-violations 0), the best plan places 0 pods, 1 fewer at priority 1000."
@@ -38,7 +49,37 @@ def test_interrupted_second_search_keeps_the_plan(monkeypatch):
     assert (len(plan.placed()), plan.without_violations, plan.stats.interrupted) == (1, None, True)
 
 
-def test_no_second_search_starts_once_the_time_limit_is_used_up():
-    solution = ks.solve(VIOLATING, workers=1, time_limit=1e-6)
-    assert solution.plan.without_violations is None
-    assert "For the best plan without PDB violations, add --max-violations 0." in str(solution)
+def test_line_has_a_figure_without_a_second_search_once_the_time_limit_is_used_up(monkeypatch):
+    monkeypatch.delattr(without_violations, "solve_round")
+    line = (
+        "Without PDB violations (--max-violations 0), a plan places 0 pods, 1 fewer at priority 1000; "
+        "a search with that option may do better."
+    )
+    for command in (ks.solve, ks.compare):
+        assert line in " ".join(str(command(VIOLATING, workers=1, time_limit=1e-6)).split())
+
+
+def test_sparing_keeps_the_pods_that_need_no_violation():
+    snapshot = ks.load("zone-spread-dead-end").snapshot
+    solved = solve_greedy_round(snapshot)
+    outcome, _ = spare_violating_victims(solved)
+    kept = {solved.cluster.pods[i].key for i in outcome.placed}
+    needy = {eviction.preemptor for eviction in solved.plan.evictions if eviction.violates}
+    assert needy
+    assert kept == solved.plan.placed().keys() - needy
+
+
+@pytest.mark.parametrize("generate", [tiny_guards, tiny_wholes, tiny_whole_trees, small, small_mixed])
+def test_plan_with_spared_victims_replays_without_violations(generate):
+    violating = 0
+    for seed in range(few_or_all(40, 400)):
+        solved = solve_greedy_round(generate(seed))
+        if not any(eviction.violates for eviction in solved.plan.evictions):
+            continue
+        violating += 1
+        outcome, value = spare_violating_victims(solved)
+        assert follow(solved.cluster, outcome.moves, outcome.allocations).fault == "", seed
+        assert list(inadmissible(solved.cluster, outcome.moves)) == [], seed
+        assert value == valuate(solved.cluster, outcome), seed
+        assert (value.violates, value.guarded) == ({}, True), seed
+    assert violating
