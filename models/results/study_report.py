@@ -6,7 +6,29 @@ from ..plan import Sense
 from ..plan_model import DocumentModel, PlanModel
 
 
-class Matchup(PlanModel):
+class _OfFamily(PlanModel):
+    variant: str
+    family: str | None
+
+
+class _OfScheduler(PlanModel):
+    scheduler: str
+
+
+class _PairedComparison(PlanModel):
+    """Wins, ties and losses of `first` against `second`. The fields of a later base class come first."""
+
+    first: str
+    second: str
+    n: int
+    wins: int
+    ties: int
+    losses: int
+    incomparable: int
+    p: float | None
+
+
+class Matchup(_PairedComparison, _OfFamily):
     """A paired comparison of two schedulers (`studies.statistics.matchups`).
 
     Attributes
@@ -23,20 +45,10 @@ class Matchup(PlanModel):
         Two-sided p-value of the sign test, and the same after Holm's correction; None if all are ties.
     """
 
-    variant: str
-    family: str | None
-    first: str
-    second: str
-    n: int
-    wins: int
-    ties: int
-    losses: int
-    incomparable: int
-    p: float | None
     adjusted_p: float | None
 
 
-class GreedyShare(PlanModel):
+class GreedyShare(_OfFamily):
     """How close one scheduler is to the optimum (defined in `studies.statistics.shares`).
 
     Attributes
@@ -63,8 +75,6 @@ class GreedyShare(PlanModel):
         The median time of its valid runs.
     """
 
-    variant: str
-    family: str | None
     n: int
     optimal: int
     behind: int
@@ -112,7 +122,7 @@ class TierGap(PlanModel):
     scheduler: str = "greedy"
 
 
-class Contest(PlanModel):
+class Contest(_PairedComparison, _OfScheduler):
     """A pairwise comparison of two variants (`studies.statistics.contests`).
 
     Attributes
@@ -126,16 +136,6 @@ class Contest(PlanModel):
     p : float or None
         Two-sided p-value of the sign test; None if no instance is decided.
     """
-
-    scheduler: str
-    first: str
-    second: str
-    n: int
-    wins: int
-    ties: int
-    losses: int
-    incomparable: int
-    p: float | None
 
 
 class SurvivalStep(PlanModel):
