@@ -124,7 +124,10 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **choices: 
     result = solved.regression
     if solved.unsolved or result.interrupted:
         _print(result, printing)
-        leave(INCOMPLETE, f"{solved.unsolved} could not be solved; no suite was created")
+        leave(
+            INCOMPLETE,
+            f"{solved.unsolved} failed, so no suite was created; fix the cause and repeat",
+        )
     solved.record()
     printing.emit(result.model_dump(by_alias=True), partial(created_report, result, solved.suite.known_file))
 

@@ -95,7 +95,7 @@ def study(instances: tuple[str, ...], printing: Printing, **choices: Any) -> Non
         leave(INTERRUPTED, "interrupted; showing the completed instances")
     failed = sum(row.status == ERROR for row in result.instances)
     if failed:
-        leave(INCOMPLETE, f"{failed} of {len(loaded)} instances could not be solved")
+        leave(INCOMPLETE, f"{failed} of {len(loaded)} instances failed")
 
 
 def _loaded(

@@ -90,6 +90,8 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
         rows,
         (),
         "obstacles",
+        kinds=[Kind(each.nodes, ("", *row[2:])) for each, row in zip(answer.obstacles, rows, strict=True)],
+        noun="node",
     )
     if answer.once_open is not None:
         parts.append(Text(f"  Once each of these PDBs allows one disruption: {answer.once_open}."))

@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable, Sequence
+from itertools import accumulate, product
 from typing import IO
 
 from rich.console import RenderableType
@@ -53,13 +54,14 @@ def show(report: RenderableType, file: IO[str], layout: Layout | None = None) ->
 
 
 def _shrink_listings(report: RenderableType, target: Page) -> None:
-    """Set the largest row limit with which the report fits `LINES`, or else the smallest."""
+    """Set the most detailed layout with which the report fits `LINES`, or else the least detailed."""
     if target.layout.whole:
         return
     options = target.options if folds(target) else target.options.update(no_wrap=True, overflow="ignore")
-    for rows in _LISTING_ROWS:
-        target.listing_rows = rows
-        if sum(part.text.count("\n") for part in target.render(report, options)) <= LINES:
+    for brief, rows in product((False, True), _LISTING_ROWS):
+        target.brief, target.listing_rows = brief, rows
+        lengths = accumulate(part.text.count("\n") for part in target.render(report, options))
+        if all(length <= LINES for length in lengths):
             return
 
 

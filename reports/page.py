@@ -1,9 +1,10 @@
 """Table layout: row limits and headers."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from rich.console import Console
+from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 
 #: The row limit of a table; further rows are grouped or counted.
 ROWS: Final = 40
@@ -35,12 +36,16 @@ class Layout:
 
 
 class Page(Console):
-    """A console that knows how its tables are laid out; `listing_rows` further limits listings."""
+    """A console that knows how its tables are laid out; `listing_rows` further limits listings.
+
+    `brief` is set if the report is too long even with the shortest listings.
+    """
 
     def __init__(self, layout: Layout, **options: Any) -> None:
         super().__init__(**options)
         self.layout = layout
         self.listing_rows = ROWS
+        self.brief = False
 
     @property
     def rows(self) -> int | None:
@@ -50,3 +55,15 @@ class Page(Console):
         if not self.file.isatty():
             return ROWS
         return max(LEAST_ROWS, min(ROWS, self.size.height - _RESERVED_LINES))
+
+
+@dataclass(frozen=True)
+class Details:
+    """A part of a report, and the summary that replaces it on a brief page."""
+
+    parts: Sequence[RenderableType]
+    summary: Sequence[RenderableType]
+
+    def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
+        """Render the version that the page asks for."""
+        yield from self.summary if isinstance(target, Page) and target.brief else self.parts

@@ -40,13 +40,23 @@ def pending_report(summary: PendingSummary, view: View = EVERYTHING) -> Renderab
         f"of {count(summary.pending, 'pending pod')}, kube-scheduler places {summary.scheduled}{evictions} "
         f"and leaves {unscheduled} pending"
     )
-    caveat = f"A better order may place more; to search longer: kubestow compare {view.source}"
     return Group(
         Text.assemble((summary.instance, "bold"), ": ", headline if summary.pending else "no pod is pending"),
         *view.remark,
         *causes_section("Why pods stay pending", summary.causes, view, _CAUSES_ALONE),
-        *([] if summary.complete else [Text(""), Text(caveat)]),
+        *([] if summary.complete else _unfinished_search(summary, view)),
     )
+
+
+def _unfinished_search(summary: PendingSummary, view: View) -> list[RenderableType]:
+    """Say that the count of pods that only need another order is missing, or may be too low."""
+    others = "more" if any(cause.kind == "order" for cause in summary.causes) else "any"
+    question = f"whether {others} of these pods fit, but not in kube-scheduler's order"
+    return [
+        Text(""),
+        Text(f"Not decided within the time limit: {question}"),
+        Text(f"  next: kubestow compare {view.source}", no_wrap=True, overflow="ignore"),
+    ]
 
 
 def causes_section(

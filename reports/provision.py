@@ -111,7 +111,8 @@ def _tiers(found: Provision) -> list[RenderableType]:
         )
         for tier in found.tiers
     ]
-    return section("Tiers, most important first", ("tier", "value", "bound", "proof"), rows, (1, 2))
+    title = f"Tiers{' with steering' if found.needs_steering else ''}, most important first"
+    return section(title, ("tier", "value", "bound", "proof"), rows, (1, 2))
 
 
 def _heuristics(found: Provision) -> list[RenderableType]:

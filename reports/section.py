@@ -9,8 +9,8 @@ from rich.text import Text
 
 from .page import ROWS, Layout, Page
 from .rows import Rows
-from .words import count, cut, listed
-from .workloads import PodNames, by_workload, workload_of
+from .words import LongText, count, cut, listed
+from .workloads import by_workload, workload_of
 
 _ALONE: Final = 10
 """The number of leading rows that are never grouped."""
@@ -31,6 +31,14 @@ _LISTINGS: Final = frozenset(
         "reasons",
         "stages",
         "pod groups",
+        "obstacles",
+        "scenarios",
+        "answers",
+        "cycles",
+        "groups",
+        "operations",
+        "points",
+        "requests",
     }
 )
 """The nouns of the tables that grow with the cluster, and shrink to fit a report on a page."""
@@ -117,7 +125,7 @@ class Section:
             yield Text(self.title, style="bold")
         if most is not None:
             rows = [
-                [cell.shortened() if isinstance(cell, PodNames) else cell for cell in row] for row in rows
+                [cell.shortened() if isinstance(cell, LongText) else cell for cell in row] for row in rows
             ]
         # Plain text becomes Text: a tier's square brackets are not rich's markup.
         cells = [[Text(str(cell)) if isinstance(cell, str) else cell for cell in row] for row in rows]

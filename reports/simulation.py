@@ -8,6 +8,11 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from .layout import console, section
+from .page import Details
+from .words import count, cut
+
+_NOTES: Final = 10
+"""The notes that a long report keeps."""
 
 _FIRST: Final = 2.0
 _BETWEEN: Final = {True: 0.5, False: 10.0}
@@ -48,12 +53,23 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
     )
     minutes, seconds = divmod(document["seconds"], 60)
     span = f"{int(minutes)} min {seconds:g} s of virtual time, seed {document['seed']}"
-    notes = dict.fromkeys(note for run in runs.values() for note in run["notes"])
+    texts = dict.fromkeys(note for run in runs.values() for note in run["notes"])
+    notes = [Text(f"note: {text}") for text in texts]
+    first, hidden = cut(notes, _NOTES)
     return Group(
         title,
+        *(Text(f"  {name}: {_outcome(run)}", style="bold") for name, run in runs.items()),
         Text(span, style="dim"),
         *section("Outcome", ("", *runs), rows, range(1, len(runs) + 1)),
-        *(Text(f"note: {note}") for note in notes),
+        Details(notes, [*first, *([Text(f"and {hidden} more notes (--all shows them)")] if hidden else [])]),
+    )
+
+
+def _outcome(run: Mapping[str, Any]) -> str:
+    pods = run["pods"]
+    return (
+        f"{count(pods['scheduled'], 'pod')} scheduled, {pods['waiting']} pending at the end, "
+        f"{count(run['evictions'], 'eviction')}"
     )
 
 

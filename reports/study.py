@@ -2,6 +2,7 @@
 
 import csv
 import io
+from collections import Counter
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -34,7 +35,24 @@ def study_report(study: Study, *, wide: bool = False) -> RenderableType:
     )
     numbers = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
     table = section("Instances", columns, rows, numbers, "instances")
-    return Group(Text(conclusion(study), style="bold"), *table, *_given(study))
+    return Group(Text(conclusion(study), style="bold"), *_given_conclusion(study), *table, *_given(study))
+
+
+def _given_conclusion(study: Study) -> list[RenderableType]:
+    """Return how an external scheduler compares with greedy on the instances that did not fail."""
+    results = Counter(_against_greedy(item) for item in study.instances if item.given_admissible is not None)
+    if not results:
+        return []
+    wins, ties, losses = (results[result] for result in (1, 0, -1))
+    return [Text(f"The given scheduler against greedy wins {wins}, ties {ties} and loses {losses}", "bold")]
+
+
+def _against_greedy(item: StudiedInstance) -> int:
+    """Return 1, 0 or -1 if the external scheduler is better, equal or worse."""
+    for tier in item.tiers:
+        if tier.given is not None and tier.given != tier.greedy:
+            return 1 if (tier.given > tier.greedy) == (tier.sense == "max") else -1
+    return 0
 
 
 def _given(study: Study) -> list[RenderableType]:

@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections import Counter
+from typing import TYPE_CHECKING, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
 from .assumptions import assumptions_section
 from .layout import section
+from .page import Details
 from .words import count, listed
 
 if TYPE_CHECKING:
     from ..models.results.suggest import SuggestDocument, Suggestion, Suggestions
 
 _STYLES = {"placed": "green", "suggestions": "yellow"}
+_COUNTED: Final = {
+    "suggestions": "would run after a change",
+    "placed": "would run without one",
+    "nothing": "cannot be helped",
+    "open": "ran out of time",
+}
 
 
 def suggest_report(document: SuggestDocument) -> RenderableType:
@@ -28,7 +36,36 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
     for number, answer in enumerate(document.answers):
         parts += [Text(""), Text("")] if number else []
         parts += _answer(document, answer)
-    return Group(*parts, *assumptions_section(document.assumptions))
+    if len(document.answers) == 1:
+        return Group(*parts, *assumptions_section(document.assumptions))
+    details = Details([Text(""), *parts], _overview(document))
+    return Group(_headline(document), details, *assumptions_section(document.assumptions))
+
+
+def _headline(document: SuggestDocument) -> Text:
+    answers: Counter[str] = Counter(answer.answer for answer in document.answers)
+    counts = ", ".join(f"{answers[key]} {text}" for key, text in _COUNTED.items() if answers[key])
+    total = f"{len(document.answers)} pod classes and groups"
+    return Text.assemble((document.instance, "bold"), f": of {total}, {counts}")
+
+
+def _overview(document: SuggestDocument) -> list[RenderableType]:
+    """Return a row for each answer: those with a change first, then those with the most pods."""
+    rows = [
+        (
+            answer.subject,
+            str(len(answer.alike)),
+            "; ".join(f"{step.text} ({step.object})" for step in answer.suggestions[0].steps)
+            if answer.suggestions
+            else _verdict(answer),
+        )
+        for answer in sorted(document.answers, key=lambda each: (not each.suggestions, -len(each.alike)))
+    ]
+    return [
+        *section("Answers", ("subject", "similar pods", "cheapest change found"), rows, (1,), "answers"),
+        Text(""),
+        Text("Name a pod or group for its alternatives and kubectl commands, or add --all.", "dim"),
+    ]
 
 
 def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:

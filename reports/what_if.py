@@ -20,6 +20,7 @@ from ..models.results.what_if import (
 )
 from .assumptions import assumptions_section
 from .layout import section
+from .page import Details
 from .plan import first_gap
 from .section import Kind
 from .view import EVERYTHING, View
@@ -48,11 +49,32 @@ def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
         Text(f"  {_headline(answer)}", style="bold"),
         *view.remark,
     ]
-    parts += _rounds(answer)
+    details = _rounds(answer)
     for scenario in answer.scenarios:
-        parts += _scenario(scenario, view)
-        parts += assumptions_section(scenario.assumptions)
-    return Group(*parts)
+        details += _scenario(scenario, view)
+        details += assumptions_section(scenario.assumptions)
+    return Group(*parts, Details(details, _ranking(answer) if len(answer.scenarios) > 1 else details))
+
+
+def _ranking(answer: WhatIf) -> list[RenderableType]:
+    """Return a row for each scenario, the most harmful first."""
+    rows = [_round("before", answer.before, "")]
+    rows += [
+        _round(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
+        for each in sorted(answer.scenarios, key=_harm, reverse=True)
+    ]
+    columns = ("", "scheduled", "evictions", "violations", "greedy", "effect in the best plan", "proof")
+    return [
+        *section("Scenarios, most harmful first", columns, rows, (1, 2, 3), "scenarios"),
+        Text(""),
+        Text("--all shows each scenario's tiers, pods, notes and assumptions.", "dim"),
+    ]
+
+
+def _harm(scenario: WhatIfScenario) -> tuple[int, int, int]:
+    """Return the numbers of hanging rollouts, of pods that do not run, and of all affected pods."""
+    stopped = sum(pod.change in ("waits", "queues", "evicted", "lost") for pod in scenario.pods)
+    return sum(not rollout.completes for rollout in scenario.rollouts), stopped, len(scenario.pods)
 
 
 def _headline(answer: WhatIf) -> str:

@@ -6,6 +6,8 @@ from typing import Final, TypeVar
 
 T = TypeVar("T")
 
+_MAX_ITEMS: Final = 8
+
 _COUNTED: Final = re.compile(r"(?<=: |, )\d+ ")
 """Matches the node counts in kube-scheduler's messages."""
 
@@ -38,3 +40,16 @@ def reason(message: str) -> str:
 def shown(text: str) -> str:
     """Escape all unprintable characters except newlines."""
     return "".join(c if c.isprintable() or c == "\n" else repr(c)[1:-1] for c in text)
+
+
+class LongText(str):
+    """A table cell that may list many names, which a page shortens unless it shows every row."""
+
+    __slots__ = ()
+
+    def shortened(self) -> str:
+        """Return the text with only the first and last of many comma-separated items."""
+        items = self.split(", ")
+        if len(items) <= _MAX_ITEMS:
+            return str(self)
+        return ", ".join([*items[:2], f"({len(items) - 4} more)", *items[-2:]])

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final
 
-from .words import listed
+from .words import LongText, listed
 
 _RANDOM: Final = "[bcdfghjklmnpqrstvwxz2456789]"
 """The alphabet of generated names (apimachinery's util/rand)."""
@@ -37,7 +37,7 @@ def listed_pods(pods: Iterable[str], limit: int = 6) -> str:
     return listed(names if len(names) <= limit else by_workload(names), limit)
 
 
-class PodNames(str):
+class PodNames(LongText):
     """A table cell with all of some pods' names, which a page shortens unless it shows every row."""
 
     __slots__ = ()

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from rich.console import Console, Group
 from rich.text import Text
 
+from ..page import Details
 from ..section import Section
 
 if TYPE_CHECKING:
@@ -31,6 +32,8 @@ def blocks(report: RenderableType) -> Iterator[Table | str]:
     if isinstance(report, Group):
         for part in report.renderables:
             yield from blocks(part)
+    elif isinstance(report, Details):
+        yield from blocks(Group(*report.parts))
     elif isinstance(report, Section):
         rows = [[_plain(cell) for cell in row] for row in report.rows]
         yield Table(report.title, report.columns, rows, report.right)

@@ -34,9 +34,7 @@ def masked(text: str) -> str:
 @pytest.mark.slow
 def test_solve_without_an_instance_solves_the_first():
     assert masked(run("solve").stdout) == masked(run("solve", FIRST).stdout)
-    assert run("solve").stdout.startswith(
-        f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 PDB violations\n"
-    )
+    assert run("solve").stdout.startswith(f"{FIRST}: 9 of 9 pods scheduled, 1 eviction, 0 PDB violations\n")
 
 
 @pytest.mark.slow

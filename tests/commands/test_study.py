@@ -154,7 +154,7 @@ def test_an_instance_that_cannot_be_read_has_a_row_and_the_others_theirs(broken)
     assert [row["status"] for row in rows] == ["OPTIMAL", "ERROR", "OPTIMAL"]
     assert rows[1]["instance"] == broken
     assert rows[1]["error"].startswith(f"{broken}: Node")
-    assert result.stderr.endswith("1 of 3 instances could not be solved\n")
+    assert result.stderr.endswith("1 of 3 instances failed\n")
 
 
 @pytest.mark.slow

@@ -5,8 +5,14 @@ import io
 import pytest
 from rich.console import Group
 
+import kubestow as ks
+from kubestow.models.results.drain import Drain
+from kubestow.planners.apply.operations import Operation
+from kubestow.reports.apply import operations_report
+from kubestow.reports.drain import drain_report
 from kubestow.reports.layout import section, show
 from kubestow.reports.page import LINES, Layout
+from kubestow.reports.simulation import simulation_report
 from kubestow.reports.workloads import PodNames, workload_of
 
 PODS = [(f"shop/app{k % 50}-{k}", f"node-{k}") for k in range(1000)]
@@ -48,3 +54,30 @@ def test_cell_of_many_pods_is_grouped_unless_every_row_is_shown():
     table = section("Nodes", ("names",), [(PodNames(names),)])
     assert printed(table)[-1] == "shop/web-* (9)"
     assert printed(table, Layout(whole=True))[-1] == names
+
+
+def test_drain_obstacles_with_the_same_reason_share_a_row():
+    answer = Drain.model_validate(ks.drain("drain-no-room", ["a-1"], workers=1).to_dict())
+    (shortage,) = answer.obstacles
+    pinned = [shortage.model_copy(update={"kind": "unmovable", "nodes": (f"m{k}",)}) for k in range(300)]
+    lines = printed([drain_report(answer.model_copy(update={"obstacles": (*pinned, shortage)}))])
+    assert len(lines) <= LINES
+    assert any(line.startswith("290 nodes: such as m10") for line in lines)
+    assert any(line.startswith("1 node: a-1") for line in lines)
+
+
+def test_simulation_opens_with_its_outcome_and_counts_excess_notes():
+    document = ks.simulate("stockout-falls-back").to_dict()
+    document["runs"]["greedy"]["notes"] = [f"note {k}" for k in range(100)]
+    lines = printed([simulation_report(document)])
+    assert lines[1] == "greedy: 1 pod scheduled, 0 pending at the end, 0 evictions"
+    assert lines[-1] == "and 90 more notes (--all shows them)"
+
+
+def test_long_script_opens_with_counts_and_shortens_its_lists_of_nodes():
+    cordon = Operation("cordon", "cordon " + ", ".join(f"n{k}" for k in range(500)))
+    report = operations_report("big", [cordon, *[Operation("evict", "evict p")] * 99])
+    lines = printed([report])
+    assert lines[:2] == ["big: 100 operations", "By action: 99 evict, 1 cordon"]
+    assert "1 cordon n0, n1, (496 more), n498, n499" in lines
+    assert cordon.about in " ".join(printed([report], Layout(whole=True)))

@@ -6,6 +6,7 @@ import pytest
 
 from kubestow.models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from kubestow.reports.layout import show
+from kubestow.reports.page import LINES
 from kubestow.reports.suggest import suggest_report
 
 STEP = SuggestedStep(kind="uncordon", object="Node n", text="uncordon it", cost=1)
@@ -22,7 +23,7 @@ FOUND = Suggestion(
 )
 
 
-def told(suggestions=(), others_may_wait=False, **fields):
+def told(suggestions=(), others_may_wait=False, copies=1, **fields):
     answer = Suggestions(
         subject="Pod shop/web",
         priority=5,
@@ -35,7 +36,7 @@ def told(suggestions=(), others_may_wait=False, **fields):
         instance="test",
         status="OPTIMAL",
         others_may_wait=others_may_wait,
-        answers=(answer,),
+        answers=(answer,) * copies,
         limits=None,
         wall_seconds=1.0,
         interrupted=False,
@@ -98,3 +99,14 @@ def test_the_claim_is_as_strong_as_the_proof():
         (FOUND.model_copy(update={"cheapest": False}),)
     )
     assert "there is no further alternative" in told((FOUND,), complete=True)
+
+
+def test_many_answers_are_counted_and_get_a_row_each():
+    lines = told((FOUND,), copies=200).splitlines()
+    assert len(lines) <= LINES
+    assert lines[0] == "test: of 200 pod classes and groups, 200 would run after a change"
+    assert lines[5].split() == ["Pod", "shop/web", "2", "uncordon", "it", "(Node", "n)"]
+
+
+def test_few_answers_keep_their_commands():
+    assert told((FOUND,), copies=2).count("kubectl uncordon n") == 2

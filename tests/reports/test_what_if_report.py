@@ -8,6 +8,7 @@ from kubestow.models.results.what_if import WhatIf
 from kubestow.planners.comparison.what_if import what_if
 from kubestow.reports.html.page import changes_page
 from kubestow.reports.layout import show
+from kubestow.reports.page import LINES, Layout
 from kubestow.reports.what_if import what_if_report
 from kubestow.solver.api import SolveOptions
 
@@ -74,6 +75,20 @@ def written(found: WhatIf) -> str:
     file = io.StringIO()
     show(what_if_report(found), file)
     return file.getvalue()
+
+
+def test_many_scenarios_get_a_row_each_with_the_most_harmful_first():
+    two = answer()
+    harmless, harmful = two.scenarios
+    many = two.model_copy(update={"scenarios": (*[harmless] * 70, harmful)})
+    lines = written(many).splitlines()
+    assert len(lines) <= LINES
+    assert lines[1] == "  pods are affected in 1 of 71 scenarios"
+    assert "2 pods left pending" in lines[7]
+    assert lines[-1].startswith("--all shows each scenario's")
+    file = io.StringIO()
+    show(what_if_report(many), file, Layout(whole=True))
+    assert file.getvalue().count("Tiers, most important first") == 71
 
 
 def test_the_whole_page():

@@ -100,3 +100,9 @@ def test_another_version_continues_on_request():
 def test_cells_read_back(text):
     assert text_of(cell(text)) == text
     assert cell(text)[0] in "'a"
+
+
+@pytest.mark.slow
+def test_report_opens_with_the_scheduler_against_greedy():
+    result = ks.Study([CLUSTER], scheduler=lambda _: {}, workers=1).run()
+    assert str(result).splitlines()[1] == "The given scheduler against greedy wins 0, ties 0 and loses 1"

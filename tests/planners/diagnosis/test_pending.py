@@ -90,7 +90,10 @@ def test_summary_gives_each_unscheduled_pod_one_cause(instance, sizes):
 def test_summary_without_time_to_search_says_that_an_order_may_place_more():
     result = ks.pending("zone-spread-dead-end", time_limit=1e-6)
     assert not result.summary.complete
-    assert "A better order may place more" in str(result)
+    assert str(result).splitlines()[-2:] == [
+        "Not decided within the time limit: whether any of these pods fit, but not in kube-scheduler's order",
+        "  next: kubestow compare INSTANCE",
+    ]
 
 
 def test_next_command_repeats_the_input_options_and_runs(tmp_path):
