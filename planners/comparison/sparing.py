@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
-from ...framework.measures.group_rules import broken_groups, partly_evicted
+from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...solver.plans.apply import apply_moves, new_allocations, refused_devices
