@@ -314,7 +314,7 @@ RENAMED: Final[dict[str, str]] = {
     "solver.provision.climb:climb": "solve_lexicographic",
     "solver.provision.climb:Climbed": "LexicographicResult",
     "solver.model.round_model:new_solver": "solver.backends.cpsat:new_solver",
-    "encoders.dra.identity:MOST_APART": "encoders.device_problem:MOST_APART",
+    "encoders.dra.identity:MOST_APART": "encoders.device_problem:MAX_DISTINCT_DEVICES",
     "encoders.dra.problem:device_problem": "encoders.devices.build:device_problem",
     "encoders.problem:build_problem": "encoders.build:build_problem",
     "framework.cycle.candidate_cost:Harm": "CandidateCost",

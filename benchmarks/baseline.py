@@ -8,7 +8,7 @@ from time import process_time
 from typing import Any
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Status
@@ -36,7 +36,7 @@ def load(objects: Sequence[generated.Manifest]) -> Snapshot:
 
 def one_pass(cluster: Cluster) -> float:
     """Return how many seconds the cycles take, each pod tried once."""
-    state, ledger = State.initial(cluster, nominations=True), Ledger(cluster)
+    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
     begin = process_time()
     for i in cluster.pending:
         apply(state, schedule_one(framework_for(cluster, i), state, i, ledger), ledger)
@@ -45,7 +45,7 @@ def one_pass(cluster: Cluster) -> float:
 
 def full_passes(cluster: Cluster) -> float:
     """Return how many seconds one pod takes where every filter and scorer looks at every node again."""
-    state, ledger = State.initial(cluster, nominations=True), Ledger(cluster)
+    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
     seconds, timed = 0.0, 0
     for turn, i in enumerate(cluster.pending):
         framework = framework_for(cluster, i)

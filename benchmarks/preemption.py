@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.preemption import dry_run
@@ -29,7 +29,7 @@ def configuration(percentage: int) -> generated.Manifest:
     }
 
 
-def plain(framework: Framework, state: State, i: int, ledger: Ledger, wanted: int) -> Candidate | None:
+def plain(framework: Framework, state: State, i: int, ledger: PdbTracker, wanted: int) -> Candidate | None:
     """Choose among the dry runs of one node after another, until there are enough candidates."""
     result = framework.filter_all(state, i, nominated=True)
     found: list[Candidate] = []
@@ -47,7 +47,7 @@ def measure(nodes: int, preemptors: int, percentage: int, every: int) -> dict[st
     objects = generated.contested(nodes, seed=1, preemptors=preemptors)
     cluster = build_cluster(load([configuration(percentage), *objects]))
     wanted = max(nodes * percentage // 100, 100)
-    state, ledger = State.initial(cluster, nominations=True), Ledger(cluster)
+    state, ledger = State.initial(cluster, nominations=True), PdbTracker(cluster)
     ours = theirs = 0.0
     compared = equal = victims = nominated = 0
     for turn, i in enumerate(cluster.pending):

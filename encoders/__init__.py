@@ -65,18 +65,18 @@ def encode(
     families: list[Family] = ENCODERS,
 ) -> Context:
     """Build the model of a round with every family that it uses; `watch` receives progress in families."""
-    done = 0
+    n_encoded = 0
 
     def report() -> None:
-        watch("building the model: families", done, len(families))
+        watch("building the model: families", n_encoded, len(families))
 
     with no_collection(), checking(report, with_outer=True):
         ctx = Context(problem)
-        for encoder in families:
+        for family in families:
             report()
-            if encoder.applies(problem):
-                encoder.encode(ctx)
-            done += 1
+            if family.applies(problem):
+                family.encode(ctx)
+            n_encoded += 1
         if prefer in PREFERENCES:
             PREFERENCES[prefer].encode(ctx)
     return ctx

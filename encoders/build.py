@@ -38,34 +38,34 @@ if TYPE_CHECKING:
 
 
 # The number of running pods between two progress reports.
-_PODS_UNHEARD: Final = 1024
+_PODS_PER_REPORT: Final = 1024
 
 
 def build_problem(
-    cluster: Cluster, watch: ProgressListener = unwatched, mobility: Mobility | None = None
+    cluster: Cluster, listener: ProgressListener = unwatched, move_spec: Mobility | None = None
 ) -> Problem:
-    """Group a round's pods into classes and find potential victims, reporting progress to `watch`.
+    """Group a round's pods into classes and find potential victims, reporting progress to `listener`.
 
     Parameters
     ----------
-    mobility : Mobility, optional
+    move_spec : Mobility, optional
         The pods that may move; if given, no pod is evicted.
     """
-    watch("finding classes: pods")
+    listener("finding classes: pods")
     state = State.initial(cluster)
     all_budgets = tuple(budgets(cluster))
-    devices = device_problem(cluster, state, None if mobility is None else mobility.successors)
-    alike = _apart(cluster, _alike(cluster, devices), mobility)
+    devices = device_problem(cluster, state, None if move_spec is None else move_spec.successors)
+    class_key = _refined_class_key(cluster, _class_key(cluster, devices), move_spec)
     groups: dict[Hashable, list[int]] = {}
     for i in checked(cluster.pending, 1):
-        groups.setdefault(alike(i), []).append(i)
+        groups.setdefault(class_key(i), []).append(i)
     static = {
         cls: framework_for(cluster, pods[0]).static_mask(pods[0]) for cls, pods in checked(groups.items())
     }
-    if mobility is None:
-        victims = _victim_classes(cluster, state, groups, static, watch)
+    if move_spec is None:
+        victims = _victim_classes(cluster, state, groups, static, listener)
     else:
-        victims = _moving_classes(cluster, state, mobility, alike)
+        victims = _moving_classes(cluster, state, move_spec, class_key)
 
     problem = Problem(
         cluster=cluster,
@@ -74,34 +74,34 @@ def build_problem(
         victims=victims,
         budgets=all_budgets,
         devices=devices,
-        mobility=mobility,
+        mobility=move_spec,
         levels=cluster.levels,
         victims_on=by_node(victims),
     )
     classes, pool = [], ArrayPool()
     for index, (cls, pods) in enumerate(groups.items()):
-        watch("finding classes: classes", index, len(groups))
+        listener("finding classes: classes", index, len(groups))
         classes.append(_pod_class(problem, index, tuple(pods), static[cls], pool))
     return replace(problem, classes=tuple(classes))
 
 
-def _apart(
-    cluster: Cluster, alike: Callable[[int], Hashable], mobility: Mobility | None
+def _refined_class_key(
+    cluster: Cluster, class_key: Callable[[int], Hashable], move_spec: Mobility | None
 ) -> Callable[[int], Hashable]:
     """Keep the pods of `Snapshot.asked` and `Snapshot.kept` out of the classes of other pods."""
-    distinct = {} if mobility is None else mobility.distinctions
+    distinct = {} if move_spec is None else move_spec.distinctions
     weights = weights_of(cluster).of_pod
     if not (cluster.asked or cluster.kept or distinct or weights):
-        return alike
-    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), weights.get(i), alike(i))
+        return class_key
+    return lambda i: (i in cluster.asked, i in cluster.kept, distinct.get(i), weights.get(i), class_key(i))
 
 
-def _alike(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
+def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
     """Key of each pod's class: its signature, with private claims compared only by their requests.
 
     Private claims with equal requests are counted together if that stays exact (`may_merge`, `apart`).
     """
-    if devices is None or devices.apart:
+    if devices is None or devices.distinct_devices:
         return lambda i: cluster.pods[i].cls
     volumes = VolumeSignatures(cluster)
 
@@ -119,87 +119,101 @@ def _alike(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], H
 
 
 def _pod_class(
-    problem: Problem, index: int, pods: tuple[int, ...], static: Bools, pool: ArrayPool
+    problem: Problem, index: int, pods: tuple[int, ...], static_mask: Bools, pool: ArrayPool
 ) -> PodClass:
     """Return a class with the nodes and limits that each family leaves it."""
     cluster = problem.cluster
     info = cluster.pods[pods[0]]
-    wanted = wanted_room(cluster, info.index)
-    found = PodClass(
+    demand = wanted_room(cluster, info.index)
+    pod_class = PodClass(
         index=index,
         pods=pods,
         priority=info.priority,
         preempts=info.preempts,
-        request=np.array(wanted or [0] * len(cluster.resources), dtype=cluster.dtype),
-        bounded=wanted is not None,
-        mask=static,
-        limit=np.multiply(static, len(pods), dtype=np.int64),
+        request=np.array(demand or [0] * len(cluster.resources), dtype=cluster.dtype),
+        bounded=demand is not None,
+        mask=static_mask,
+        limit=np.multiply(static_mask, len(pods), dtype=np.int64),
         served={
             cluster.resource_index[name]: ~offered(cluster, name) for name in requested(cluster, info.index)
         },
     )
     for family in ENCODERS:
-        limit = family.limit(problem, found)
+        limit = family.limit(problem, pod_class)
         if limit is not None:
-            limit = np.minimum(found.limit, np.maximum(limit, 0)).astype(np.int64, copy=False)
-            found = replace(found, limit=limit, mask=limit > 0)
-    return replace(found, limit=pool.shared(found.limit), mask=pool.shared(found.mask))
+            limit = np.minimum(pod_class.limit, np.maximum(limit, 0)).astype(np.int64, copy=False)
+            pod_class = replace(pod_class, limit=limit, mask=limit > 0)
+    return replace(pod_class, limit=pool.shared(pod_class.limit), mask=pool.shared(pod_class.mask))
 
 
 def _victim_classes(
     cluster: Cluster,
     state: State,
     groups: dict[Hashable, list[int]],
-    static: dict[Hashable, Bools],
-    watch: ProgressListener,
+    static_masks: dict[Hashable, Bools],
+    listener: ProgressListener,
 ) -> tuple[VictimClass, ...]:
     """Running pods that a preemptor could evict, grouped by their cost and the resources they free.
 
     Pods that a limit spares are not among them, and a group that is evicted whole only if there could be a
     preemptor for every member.
     """
-    reach: dict[int, Bools] = {}
+    nodes_by_priority: dict[int, Bools] = {}
     preemptible: set[str] = set()
     any_priority = np.zeros(
         cluster.n_nodes, dtype=np.bool_
     )  # for terminating pods, which queues do not protect
     for cls, pods in groups.items():
         info = cluster.pods[pods[0]]
-        rights = info.pod.spec.queueing or UNQUEUED
-        preemptible.update(rights.preempts if static[cls].any() else ())
+        queueing = info.pod.spec.queueing or UNQUEUED
+        preemptible.update(queueing.preempts if static_masks[cls].any() else ())
         if info.preempts:
-            priority = min(info.priority, rights.evicts_below)
-            reach[priority] = reach.get(priority, static[cls]) | static[cls]
-            any_priority |= static[cls] & (priority < info.priority)
-    highest = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
-    for priority, nodes in reach.items():
-        highest[nodes] = np.maximum(highest[nodes], priority)
+            priority = min(info.priority, queueing.evicts_below)
+            nodes_by_priority[priority] = (
+                nodes_by_priority.get(priority, static_masks[cls]) | static_masks[cls]
+            )
+            any_priority |= static_masks[cls] & (priority < info.priority)
+    max_preemptor_priority = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
+    for priority, nodes in nodes_by_priority.items():
+        max_preemptor_priority[nodes] = np.maximum(max_preemptor_priority[nodes], priority)
 
-    limit = spared(cluster)
-    staying = _staying_units(cluster, highest, limit, preemptible)
-    claims = _claims_held(state)
+    protected = spared(cluster)
+    unevictable = _unevictable_groups(cluster, max_preemptor_priority, protected, preemptible)
+    claims = _reserved_claims(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
     for number, i in enumerate(cluster.bound):
-        if number % _PODS_UNHEARD == 0:
-            watch("finding victims: pods", number, len(cluster.bound))
+        if number % _PODS_PER_REPORT == 0:
+            listener("finding victims: pods", number, len(cluster.bound))
         info = cluster.pods[i]
         node = int(state.node_of[i])
         group = unit_group(cluster, i)
         min_priority = min_preemptor_priority(cluster, i)
         if group is not None:
-            stays = group.index in staying
-        elif kind := victim_class(cluster, i):
-            stays = kind not in preemptible
+            is_unevictable = group.index in unevictable
+        elif queue_class := victim_class(cluster, i):
+            is_unevictable = queue_class not in preemptible
         else:
-            stays = min_priority > highest[node] and not (info.terminating and any_priority[node])
-        if stays:
+            is_unevictable = min_priority > max_preemptor_priority[node] and not (
+                info.terminating and any_priority[node]
+            )
+        if is_unevictable:
             continue
-        if limit is not None and limit[i]:
+        if protected is not None and protected[i]:
             continue
-        drawn = () if info.terminating else tuple(charged_budgets(cluster, i))
-        held = claims.get(i, ())
+        charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
+        pod_claims = claims.get(i, ())
         unit = None if group is None else group.index
-        key = (node, unit, info.cls, info.usage, info.guard, info.terminating, min_priority, held, drawn)
+        key = (
+            node,
+            unit,
+            info.cls,
+            info.usage,
+            info.guard,
+            info.terminating,
+            min_priority,
+            pod_claims,
+            charged_pdbs,
+        )
         grouped.setdefault(key, []).append(i)
     return tuple(
         _victim_class(cluster, index, key, pods) for index, (key, pods) in enumerate(checked(grouped.items()))
@@ -207,53 +221,55 @@ def _victim_classes(
 
 
 def _moving_classes(
-    cluster: Cluster, state: State, mobility: Mobility, alike: Callable[[int], Hashable]
+    cluster: Cluster, state: State, move_spec: Mobility, class_key: Callable[[int], Hashable]
 ) -> tuple[VictimClass, ...]:
     """Running pods that may move, grouped by the resources they free and their replacement's class."""
-    claims = _claims_held(state)
+    claims = _reserved_claims(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
-    for i, successor in mobility.successors.items():
+    for i, successor in move_spec.successors.items():
         info = cluster.pods[i]
-        node, drawn = int(state.node_of[i]), mobility.charges[i]
-        key = (node, None, alike(successor), info.unit, info.usage, claims.get(i, ()), drawn)
+        node, charged_pdbs = int(state.node_of[i]), move_spec.charges[i]
+        key = (node, None, class_key(successor), info.unit, info.usage, claims.get(i, ()), charged_pdbs)
         grouped.setdefault(key, []).append(i)
     return tuple(
         _victim_class(cluster, index, key, pods) for index, (key, pods) in enumerate(checked(grouped.items()))
     )
 
 
-def _staying_units(
-    cluster: Cluster, highest: Ints, limit: Bools | None, preemptible: set[str]
+def _unevictable_groups(
+    cluster: Cluster, max_preemptor_priority: Ints, protected: Bools | None, preemptible: set[str]
 ) -> frozenset[int]:
     """Return the groups that are only evicted as a whole and have a member no pending pod can preempt.
 
     Parameters
     ----------
-    highest : int64[N]
+    max_preemptor_priority : int64[N]
         The highest priority of a possible preemptor on each node.
-    limit : bool[P] or None
+    protected : bool[P] or None
         The pods that a limit spares.
     preemptible : set of str
         The victim classes that a pending pod's queue may preempt.
     """
 
-    def stays(i: int) -> bool:
-        if limit is not None and limit[i]:
+    def is_unevictable(i: int) -> bool:
+        if protected is not None and protected[i]:
             return True
-        if kind := victim_class(cluster, i):
-            return kind not in preemptible
-        return bool(cluster.pods[i].priority >= highest[list(preemptor_nodes(cluster, i))].max())
+        if queue_class := victim_class(cluster, i):
+            return queue_class not in preemptible
+        return bool(
+            cluster.pods[i].priority >= max_preemptor_priority[list(preemptor_nodes(cluster, i))].max()
+        )
 
-    return frozenset(group.index for group in units(cluster) if any(map(stays, group.unit)))
+    return frozenset(group.index for group in units(cluster) if any(map(is_unevictable, group.unit)))
 
 
 def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: Iterable[int]) -> VictimClass:
     infos = [cluster.pods[i] for i in pods]
     infos.sort(key=lambda p: (p.start, p.index), reverse=True)
-    node, unit, drawn = key[0], key[1], key[-1]
+    node, unit, charged_pdbs = key[0], key[1], key[-1]
     assert isinstance(node, int)
     assert unit is None or isinstance(unit, int)
-    assert isinstance(drawn, tuple)
+    assert isinstance(charged_pdbs, tuple)
     return VictimClass(
         index=index,
         node=node,
@@ -263,16 +279,16 @@ def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: I
         usage=cluster.usage[infos[0].index],
         free=infos[0].terminating,
         guard=infos[0].guard,
-        charges=drawn,
+        charges=charged_pdbs,
         unit=unit,
     )
 
 
-def _claims_held(state: State) -> dict[int, tuple[str, ...]]:
+def _reserved_claims(state: State) -> dict[int, tuple[str, ...]]:
     """Running pod -> ResourceClaims reserved for it, whose devices it releases when it leaves."""
-    held: dict[int, tuple[str, ...]] = {}
+    claims_by_pod: dict[int, tuple[str, ...]] = {}
     for key, consumers in state.claims.reserved.items() if state.claims is not None else ():
         for i in consumers:
             if isinstance(i, int):
-                held[i] = (*held.get(i, ()), key)
-    return held
+                claims_by_pod[i] = (*claims_by_pod.get(i, ()), key)
+    return claims_by_pod

@@ -44,55 +44,61 @@ def encode(ctx: Context) -> None:
         if not classes:
             continue
         victims = problem.victims_on.get(node, ())
-        leaving = ctx.evicted(victims)
+        evicted = ctx.evicted(victims)
         requests = zip(*(c.request.tolist() for c in classes), strict=True)
         usages = zip(*(v.usage.tolist() for v in victims), strict=True) if victims else ((),) * len(resources)
         for r, (resource, request, usage) in enumerate(zip(resources, requests, usages, strict=True)):
             amounts = {
                 c.index: amount
                 for c, amount in zip(classes, request, strict=True)
-                if amount > 0 and not (c.served and _served(c, r, node))
+                if amount > 0 and not (c.served and _is_served_by_devices(c, r, node))
             }
-            asking = [c for c in classes if c.index in amounts]
-            if asking:
-                terms = ctx.placed(asking, [node]).weighted(list(amounts.values()))
-                terms.extend(leaving.weighted([-amount for amount in usage]))
-                _row(ctx, node, asking, terms, int(problem.free_now[r, node]), f"{resource}[{node_name}]")
-        slots = ctx.placed(classes, [node]).extend(leaving, -1)
-        _row(ctx, node, classes, slots, int(problem.slots_now[node]), f"pods[{node_name}]")
+            requesting = [c for c in classes if c.index in amounts]
+            if requesting:
+                terms = ctx.placed(requesting, [node]).weighted(list(amounts.values()))
+                terms.extend(evicted.weighted([-amount for amount in usage]))
+                _add_capacity_row(
+                    ctx, node, requesting, terms, int(problem.free_now[r, node]), f"{resource}[{node_name}]"
+                )
+        slots = ctx.placed(classes, [node]).extend(evicted, -1)
+        _add_capacity_row(ctx, node, classes, slots, int(problem.slots_now[node]), f"pods[{node_name}]")
 
 
-def _row(ctx: Context, node: int, asking: Sequence[PodClass], terms: Terms, free: int, label: str) -> None:
+def _add_capacity_row(
+    ctx: Context, node: int, requesting: Sequence[PodClass], terms: Terms, free: int, label: str
+) -> None:
     if node in ctx.bought and free > 0:  # a node that is not bought has no capacity
         terms, free = Terms().extend(terms).add(ctx.bought[node], 1, -free), 0
     args = (ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
     if free >= 0:
         add_at_most(*args, name=label)
         return
-    for cls in asking:
+    for cls in requesting:
         add_at_most(*args, when=ctx.lands(cls, [node]), name=label)
 
 
-def _served(cls: PodClass, r: int, node: int) -> bool:
+def _is_served_by_devices(cls: PodClass, r: int, node: int) -> bool:
     return r in cls.served and bool(cls.served[r][node])
 
 
-def heedless(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class uses capacity that its own profile does not check but another's does."""
-    unasked = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)
-    return any((c.bounded and not cls.bounded) or bool((unasked & (c.request > 0)).any()) for c in others)
+    unchecked = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)
+    return any((c.bounded and not cls.bounded) or bool((unchecked & (c.request > 0)).any()) for c in others)
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
     """Bound the members on each node by slots and resources, with every possible victim gone."""
     if not cls.bounded:
         return None
-    most: Ints = problem.most_slots
-    for r, asked in enumerate(cls.request.tolist()):
-        if asked > 0:
-            fitting = problem.most_free[r] // asked  # negative on an overcommitted node
-            most = np.minimum(most, np.where(cls.served[r], most, fitting) if r in cls.served else fitting)
-    return most
+    max_pods: Ints = problem.most_slots
+    for r, request in enumerate(cls.request.tolist()):
+        if request > 0:
+            fitting = problem.most_free[r] // request  # negative on an overcommitted node
+            max_pods = np.minimum(
+                max_pods, np.where(cls.served[r], max_pods, fitting) if r in cls.served else fitting
+            )
+    return max_pods
 
 
-FAMILY = Family(name, applies, encode, limit=limit, heedless=heedless)
+FAMILY = Family(name, applies, encode, limit=limit, heedless=must_bind_last)

@@ -30,7 +30,14 @@ import numpy as np
 from ..framework.definitions import names
 from ..framework.rules.composites import Composite, composites
 from .family import Family, Tie
-from .pod_groups import chosen_domain, classes_of, follow, starts, stay_inside, staying
+from .pod_groups import (
+    chosen_domain,
+    classes_of,
+    follow_running_members,
+    remaining_members,
+    restrict_to_domains,
+    starts,
+)
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -53,82 +60,84 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows of every tree that may gain members and is here as a whole."""
     for root in composites(ctx.problem.cluster):
-        if root.waits is None and root.pending and _whole(ctx.problem, root):
-            _gains(ctx, root)
-            for item in root.inner():
-                for key in item.topology_keys:
-                    _together(ctx, item, key)
+        if root.waits is None and root.pending and _has_all_members(ctx.problem, root):
+            _gains_members(ctx, root)
+            for composite in root.inner():
+                for key in composite.topology_keys:
+                    _keep_in_one_domain(ctx, composite, key)
 
 
-def _whole(problem: Problem, root: Composite) -> bool:
-    known = {i for cls in problem.classes for i in cls.pods}
-    return known.issuperset(root.pending)
+def _has_all_members(problem: Problem, root: Composite) -> bool:
+    pending = {i for cls in problem.classes for i in cls.pods}
+    return pending.issuperset(root.pending)
 
 
-def _gains(ctx: Context, group: Group) -> cp_model.IntVar | None:
+def _gains_members(ctx: Context, group: Group) -> cp_model.IntVar | None:
     """Give the literal that is true whenever a member of a group is newly placed; None if none can be."""
     if not isinstance(group, Composite):
         return starts(ctx, group) if group.pending else None
-    below = [literal for child in group.children if (literal := _gains(ctx, child)) is not None]
+    below = [literal for child in group.children if (literal := _gains_members(ctx, child)) is not None]
     if not below:
         return None
     gains = ctx.model.new_bool_var(f"gains[{group.key}]")
     for literal in below:
         ctx.model.add_implication(literal, gains)
-    ctx.model.add_implication(gains, _stands(ctx, group))
+    ctx.model.add_implication(gains, _has_quorum(ctx, group))
     return gains
 
 
-def _stands(ctx: Context, group: Group) -> cp_model.IntVar:
-    return ctx.memo(("stands", group.index), partial(_new_stands, ctx, group))
+def _has_quorum(ctx: Context, group: Group) -> cp_model.IntVar:
+    return ctx.memo(("stands", group.index), partial(_new_quorum_literal, ctx, group))
 
 
-def _new_stands(ctx: Context, group: Group) -> cp_model.IntVar:
+def _new_quorum_literal(ctx: Context, group: Group) -> cp_model.IntVar:
     """Return a literal that may be true only if a group has its quorum."""
     literal = ctx.model.new_bool_var(f"stands[{group.key}]")
     if isinstance(group, Composite):
-        present, least = Terms(), group.needed_groups
+        present, quorum = Terms(), group.needed_groups
         for child in group.children:
-            present.add(_stands(ctx, child), 1)
+            present.add(_has_quorum(ctx, child), 1)
     else:
-        present, least = ctx.placed(classes_of(ctx.problem, group)), group.quorum
-        present.extend(staying(ctx, group))
-    ctx.model.add(present.expression() >= least * literal).with_name(f"stands[{group.key}]")
+        present, quorum = ctx.placed(classes_of(ctx.problem, group)), group.quorum
+        present.extend(remaining_members(ctx, group))
+    ctx.model.add(present.expression() >= quorum * literal).with_name(f"stands[{group.key}]")
     return literal
 
 
-def _together(ctx: Context, item: Composite, key: str) -> None:
+def _keep_in_one_domain(ctx: Context, composite: Composite, key: str) -> None:
     problem = ctx.problem
     ids = problem.cluster.domains(key).ids
-    classes = [cls for leaf in item.leaves() for cls in classes_of(problem, leaf)]
-    reached = sorted({int(d) for cls in classes for d in np.unique(ids[cls.mask]) if d >= 0})
-    chosen = {d: ctx.model.new_bool_var(f"in[{item.key},{key},{d}]") for d in reached}
-    ctx.memo(("in composite", item.index, key), lambda: chosen)
+    classes = [cls for leaf in composite.leaves() for cls in classes_of(problem, leaf)]
+    reachable = sorted({int(d) for cls in classes for d in np.unique(ids[cls.mask]) if d >= 0})
+    chosen = {d: ctx.model.new_bool_var(f"in[{composite.key},{key},{d}]") for d in reachable}
+    ctx.memo(("in composite", composite.index, key), lambda: chosen)
     ctx.model.add_at_most_one(chosen.values())
-    follow(ctx, item, ids, chosen)
-    stay_inside(ctx, classes, ids, chosen)
-    _nest(ctx, item, chosen, key)
+    follow_running_members(ctx, composite, ids, chosen)
+    restrict_to_domains(ctx, classes, ids, chosen)
+    _link_nested_domains(ctx, composite, chosen, key)
 
 
-def _nest(ctx: Context, item: Composite, chosen: dict[int, cp_model.IntVar], key: str) -> None:
+def _link_nested_domains(
+    ctx: Context, composite: Composite, chosen: dict[int, cp_model.IntVar], key: str
+) -> None:
     """Link the domains of the children to the enclosing domains of a group above them."""
     cluster = ctx.problem.cluster
     ids = cluster.domains(key).ids
-    for child in item.children:
+    for child in composite.children:
         for inner in child.topology_keys if child.pending else ():
             inner_ids = cluster.domains(inner).ids
-            for domain, literal in _chosen(ctx, child, inner).items():
-                around = {int(d) for d in np.unique(ids[inner_ids == domain])}
-                ctx.model.add_bool_or(literal.negated(), *(chosen[d] for d in around & chosen.keys()))
+            for domain, literal in _domain_literals(ctx, child, inner).items():
+                enclosing = {int(d) for d in np.unique(ids[inner_ids == domain])}
+                ctx.model.add_bool_or(literal.negated(), *(chosen[d] for d in enclosing & chosen.keys()))
 
 
-def _chosen(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
+def _domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
     if isinstance(group, Composite):
         return ctx.memo(("in composite", group.index, key), dict)
     return chosen_domain(ctx, group, key)
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie the pending members of each tree to its evictable ones."""
     class_of = {p: v for v in problem.victims for p in v.pods}
     for root in composites(problem.cluster):
@@ -136,4 +145,4 @@ def ties(problem: Problem) -> Iterator[Tie]:
         yield Tie(classes, [class_of[p] for p in root.running if p in class_of])
 
 
-FAMILY = Family(name, applies, encode, ties=ties)
+FAMILY = Family(name, applies, encode, ties=couplings)

@@ -40,16 +40,16 @@ class Context:
         pods = problem.cluster.pods
         self.counts: dict[tuple[int, int], cp_model.IntVar] = {}
         self._limits = [cls.limit.tolist() for cls in checked(problem.classes)]
-        self._row: list[dict[int, cp_model.IntVar]] = []
+        self._counts_by_class: list[dict[int, cp_model.IntVar]] = []
         self._classes_on: dict[int, list[PodClass]] = {}
-        make = self.model.new_int_var
+        new_int_var = self.model.new_int_var
         for cls, limits in zip(problem.classes, self._limits, strict=True):
             label = pods[cls.pod].key
             row = {
-                node: make(0, limits[node], f"y[{label},{names[node]}]")
+                node: new_int_var(0, limits[node], f"y[{label},{names[node]}]")
                 for node in np.flatnonzero(cls.mask).tolist()
             }
-            self._row.append(row)
+            self._counts_by_class.append(row)
             checkpoint(len(row))
             for node, variable in row.items():
                 self.counts[cls.index, node] = variable
@@ -66,8 +66,8 @@ class Context:
             if node in self.bought:
                 limit = self._limits[index][node]
                 add_row(self.model, (1, -limit), (variable, self.bought[node]), LOWEST, 0)
-        self._lands: dict[tuple[int, tuple[int, ...]], cp_model.IntVar] = {}
-        self._gone: dict[int, cp_model.IntVar] = {}
+        self._placed_literals: dict[tuple[int, tuple[int, ...]], cp_model.IntVar] = {}
+        self._evicted_literals: dict[int, cp_model.IntVar] = {}
         self._memo: dict[Hashable, Any] = {}
         self.extras: dict[str, Any] = {}
         """Variables that a family keeps for its decoder, by its name."""
@@ -86,18 +86,18 @@ class Context:
         """Return the number of the classes' pods placed on the given nodes, or anywhere."""
         variables: list[cp_model.IntVar] = []
         uppers: list[int] = []
-        wanted = None if nodes is None else list(nodes)
+        node_list = None if nodes is None else list(nodes)
         for cls in classes:
-            row, limits = self._row[cls.index], self._limits[cls.index]
-            if wanted is not None and len(wanted) == 1:  # by far the most calls
-                node = wanted[0]
+            row, limits = self._counts_by_class[cls.index], self._limits[cls.index]
+            if node_list is not None and len(node_list) == 1:  # by far the most calls
+                node = node_list[0]
                 if node in row:
                     variables.append(row[node])
                     uppers.append(limits[node])
                 continue
-            here = row if wanted is None else [node for node in wanted if node in row]
-            variables += [row[node] for node in here]
-            uppers += [limits[node] for node in here]
+            feasible_nodes = row if node_list is None else [node for node in node_list if node in row]
+            variables += [row[node] for node in feasible_nodes]
+            uppers += [limits[node] for node in feasible_nodes]
         checkpoint(1 + len(variables) // 8)
         return Terms(variables, [1] * len(variables), uppers)
 
@@ -131,48 +131,48 @@ class Context:
 
         It may also be true without a placement. None if no pod of the class can be placed there.
         """
-        row, limits = self._row[cls.index], self._limits[cls.index]
-        found = np.flatnonzero(nodes).tolist() if isinstance(nodes, np.ndarray) else sorted(nodes)
-        where = tuple(n for n in found if n in row)
-        checkpoint(1 + len(found) // 8)
-        if not where:
+        row, limits = self._counts_by_class[cls.index], self._limits[cls.index]
+        node_list = np.flatnonzero(nodes).tolist() if isinstance(nodes, np.ndarray) else sorted(nodes)
+        feasible_nodes = tuple(n for n in node_list if n in row)
+        checkpoint(1 + len(node_list) // 8)
+        if not feasible_nodes:
             return None
-        key = (cls.index, where)
-        if key not in self._lands:
-            if len(where) == 1 and limits[where[0]] == 1:
-                self._lands[key] = row[where[0]]
+        key = (cls.index, feasible_nodes)
+        if key not in self._placed_literals:
+            if len(feasible_nodes) == 1 and limits[feasible_nodes[0]] == 1:
+                self._placed_literals[key] = row[feasible_nodes[0]]
             else:
                 label = self.problem.cluster.pods[cls.pod].key
-                literal = self.model.new_bool_var(f"lands[{label},{len(self._lands)}]")
-                for n in where:
+                literal = self.model.new_bool_var(f"lands[{label},{len(self._placed_literals)}]")
+                for n in feasible_nodes:
                     add_row(self.model, (1, -limits[n]), (row[n], literal), LOWEST, 0)
-                self._lands[key] = literal
-        return self._lands[key]
+                self._placed_literals[key] = literal
+        return self._placed_literals[key]
 
     def any_bought(self, nodes: Iterable[int]) -> cp_model.IntVar | None:
         """Return a literal that is true exactly if one of the nodes exists; None if one always does."""
-        where = tuple(nodes)
-        if not self.bought or any(n not in self.bought for n in where):
+        node_tuple = tuple(nodes)
+        if not self.bought or any(n not in self.bought for n in node_tuple):
             return None
 
-        def make() -> cp_model.IntVar:
+        def new_literal() -> cp_model.IntVar:
             literal = self.model.new_bool_var(f"there[{len(self._memo)}]")
-            there = [self.bought[n] for n in where]
-            self.model.add_max_equality(literal, there)
+            purchases = [self.bought[n] for n in node_tuple]
+            self.model.add_max_equality(literal, purchases)
             return literal
 
-        return self.memo(("any bought", where), make)
+        return self.memo(("any bought", node_tuple), new_literal)
 
     def all_gone(self, victim: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that every pod of the victim class is evicted."""
         variable = self.evictions[victim.index]
         if victim.size == 1:
             return variable
-        if victim.index not in self._gone:
+        if victim.index not in self._evicted_literals:
             literal = self.model.new_bool_var(f"gone[{victim.index}]")
             self.model.add(variable >= victim.size * literal)
-            self._gone[victim.index] = literal
-        return self._gone[victim.index]
+            self._evicted_literals[victim.index] = literal
+        return self._evicted_literals[victim.index]
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the result of `make()`, cached by key, so that families can share literals."""

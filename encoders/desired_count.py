@@ -19,13 +19,13 @@ import numpy as np
 
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
-from ..framework.planning.measures.group_preferences import NO_END
+from ..framework.planning.measures.group_preferences import UNLIMITED_PODS
 from ..framework.plugins.node_resources_fit import wanted_room
 from ..framework.rules.groups import Group, groups
 from ..models import tiers
 from .family import Family
 from .linear import add_at_most
-from .pod_groups import chosen_domain, classes_of, starts, staying
+from .pod_groups import chosen_domain, classes_of, remaining_members, starts
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -46,64 +46,68 @@ def encode(ctx: Context) -> None:
     for group in groups(ctx.problem.cluster):
         classes = classes_of(ctx.problem, group)
         if group.desired_count is not None and group.topology_keys and group.waits is None and classes:
-            like = next(c for c in classes if group.pending[0] in c.pods)
-            short = ctx.model.new_int_var(0, group.desired_count, f"shortfall[{group.key}]")
+            template = next(c for c in classes if group.pending[0] in c.pods)
+            shortfall = ctx.model.new_int_var(0, group.desired_count, f"shortfall[{group.key}]")
             missing = Terms().add(starts(ctx, group), 1, group.desired_count)
-            for there in (ctx.placed(classes), staying(ctx, group), _room(ctx, group, like)):
-                missing.extend(there, -1)
-            ctx.model.add(short >= missing.expression())
-            cost.add(short, group.desired_count)
+            for members in (
+                ctx.placed(classes),
+                remaining_members(ctx, group),
+                _spare_places(ctx, group, template),
+            ):
+                missing.extend(members, -1)
+            ctx.model.add(shortfall >= missing.expression())
+            cost.add(shortfall, group.desired_count)
     ctx.goal(tiers.DESIRED_COUNT, "min", cost)
 
 
-def _room(ctx: Context, group: Group, like: PodClass) -> Terms:
-    """Count the pods like `like` that fit in the chosen domains in addition to all others."""
+def _spare_places(ctx: Context, group: Group, template: PodClass) -> Terms:
+    """Count the pods like `template` that fit in the chosen domains in addition to all others."""
     total = Terms()
     desired = group.desired_count or 0
     cluster = ctx.problem.cluster
-    for node in np.flatnonzero(framework_for(cluster, like.pod).static_mask(like.pod)).tolist():
-        most = min(_most(ctx, like, node), desired)
-        if most <= 0:
+    for node in np.flatnonzero(framework_for(cluster, template.pod).static_mask(template.pod)).tolist():
+        max_pods = min(_max_pods(ctx, template, node), desired)
+        if max_pods <= 0:
             continue
-        capacity = ctx.model.new_int_var(0, most, f"room[{group.key},{cluster.node_names[node]}]")
+        capacity = ctx.model.new_int_var(0, max_pods, f"room[{group.key},{cluster.node_names[node]}]")
         for key in group.topology_keys:
             literal = chosen_domain(ctx, group, key).get(int(cluster.domains(key).ids[node]))
-            ctx.model.add(capacity <= (0 if literal is None else most * literal))
-        _fit_beside(ctx, like, node, Terms().add(capacity, most))
-        total.add(capacity, most)
+            ctx.model.add(capacity <= (0 if literal is None else max_pods * literal))
+        _limit_by_free_capacity(ctx, template, node, Terms().add(capacity, max_pods))
+        total.add(capacity, max_pods)
     return total
 
 
-def _most(ctx: Context, like: PodClass, node: int) -> int:
-    """Bound the pods like `like` on an otherwise empty node, all possible victims gone."""
+def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
+    """Bound the pods like `template` on an otherwise empty node, all possible victims gone."""
     problem = ctx.problem
-    wanted = wanted_room(problem.cluster, like.pod)
-    if wanted is None:
-        return NO_END
+    demand = wanted_room(problem.cluster, template.pod)
+    if demand is None:
+        return UNLIMITED_PODS
     victims = problem.victims_on.get(node, ())
-    most = int(problem.slots_now[node]) + sum(v.size for v in victims)
-    for r, asked in enumerate(wanted):
-        if asked > 0:
+    max_pods = int(problem.slots_now[node]) + sum(v.size for v in victims)
+    for r, request in enumerate(demand):
+        if request > 0:
             free = int(problem.free_now[r, node]) + sum(int(v.usage[r]) * v.size for v in victims)
-            most = min(most, free // int(asked))
-    return most
+            max_pods = min(max_pods, free // int(request))
+    return max_pods
 
 
-def _fit_beside(ctx: Context, like: PodClass, node: int, capacity: Terms) -> None:
+def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, capacity: Terms) -> None:
     """Bound the spare places by the capacity that the plan's pods leave free."""
     problem = ctx.problem
-    wanted = wanted_room(problem.cluster, like.pod)
-    if wanted is None:
+    demand = wanted_room(problem.cluster, template.pod)
+    if demand is None:
         return
-    used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[like.pod].key}]")
+    used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[template.pod].key}]")
     [variable], [upper] = capacity.variables, capacity.uppers
     ctx.model.add(variable <= upper * used)
     victims = problem.victims_on.get(node, ())
     classes = ctx.classes_on(node)
     usage = problem.cluster.usage
-    for r, asked in enumerate(wanted):
-        if asked > 0:
-            terms = Terms().extend(capacity, int(asked))
+    for r, request in enumerate(demand):
+        if request > 0:
+            terms = Terms().extend(capacity, int(request))
             for c in classes:
                 terms.extend(ctx.placed([c], [node]), int(usage[c.pod][r]))
             for v in victims:

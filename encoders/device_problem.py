@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..framework.dra.candidates import candidates
-from ..framework.dra.claims import MOST_RESULTS
+from ..framework.dra.claims import MAX_RESULTS
 from ..framework.dra.extended import claim_for, requested, served_resources
 from ..framework.dra.index import DeviceIndex
 from ..framework.dra.taints import tolerated
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Hashable
 
     from ..framework.definitions.arrays import Bools, Ints
-    from ..framework.dra.claims import ClaimSpec, Want
+    from ..framework.dra.claims import Alternative, ClaimSpec
     from ..framework.dra.devices import Device, View
     from ..framework.dra.index import Consumer, DeviceIndex
     from ..framework.dra.state import ClaimState
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 # No bound of how many claims have devices on a node.
 UNBOUNDED = 2**62
 
-MOST_APART = 64
+MAX_DISTINCT_DEVICES = 64
 """Devices up to which each may be a kind of its own."""
 
 
@@ -47,14 +47,14 @@ class DeviceKind:
     devices : list of Device
     holder : str or None
         The allocated claim that holds them now; None for free ones.
-    reach : bool[N] or None
+    accessible_nodes : bool[N] or None
         The nodes that can access them; None for all.
     """
 
     index: int
     devices: list[Device]
     holder: str | None
-    reach: Bools | None
+    accessible_nodes: Bools | None
 
     @property
     def device(self) -> Device:
@@ -67,13 +67,13 @@ class DeviceKind:
         return self.device.shared
 
     @property
-    def wide(self) -> bool:
+    def is_multi_node(self) -> bool:
         """Whether more than one node reaches the devices."""
-        return self.reach is None or int(self.reach.sum()) > 1
+        return self.accessible_nodes is None or int(self.accessible_nodes.sum()) > 1
 
-    def reaches(self, node: int) -> bool:
+    def is_accessible_from(self, node: int) -> bool:
         """Whether a node reaches the devices."""
-        return self.reach is None or bool(self.reach[node])
+        return self.accessible_nodes is None or bool(self.accessible_nodes[node])
 
 
 @dataclass(eq=False)
@@ -90,9 +90,9 @@ class DeviceProblem:
         Claim key -> its pending pods for which devices are allocated or checked.
     blocked : set
         Pending pods that wait for claims that do not exist.
-    apart : bool
+    distinct_devices : bool
         Whether each device is its own kind, because device identity matters (`identity`).
-    blurred : bool
+    ignores_identity : bool
         Whether identity matters but devices are still aggregated.
     """
 
@@ -103,11 +103,11 @@ class DeviceProblem:
     private: dict[int, tuple[str, ...]] = field(default_factory=dict)
     common: dict[str, list[int]] = field(default_factory=dict)
     blocked: set[int] = field(default_factory=set)
-    apart: bool = False
-    blurred: bool = False
+    distinct_devices: bool = False
+    ignores_identity: bool = False
     kinds: list[DeviceKind] = field(default_factory=list)
     _kind_of: dict[int, DeviceKind] = field(default_factory=dict)
-    _most_served: dict[tuple[int, int], int] = field(default_factory=dict)
+    _max_claims_cache: dict[tuple[int, int], int] = field(default_factory=dict)
 
     def spec(self, key: str) -> ClaimSpec:
         """Return a claim's specification."""
@@ -128,134 +128,162 @@ class DeviceProblem:
             keys += (f"{self.cluster.pods[pod].key}-extended-resources",)
         return keys
 
-    def options(self, want: Want, node: int) -> list[tuple[DeviceKind, list[Device]]]:
+    def options(self, alternative: Alternative, node: int) -> list[tuple[DeviceKind, list[Device]]]:
         """Return the kinds that may serve a want on a node, held or not, with their devices there."""
-        found: dict[int, tuple[DeviceKind, list[Device]]] = {}
-        for device in self.matching(want, node):
-            if self.usable(want, device):
+        by_kind: dict[int, tuple[DeviceKind, list[Device]]] = {}
+        for device in self.matching(alternative, node):
+            if self.usable(alternative, device):
                 kind = self.kind(device)
-                found.setdefault(kind.index, (kind, []))[1].append(device)
-        return list(found.values())
+                by_kind.setdefault(kind.index, (kind, []))[1].append(device)
+        return list(by_kind.values())
 
-    def matching(self, want: Want, node: int) -> list[Device]:
+    def matching(self, alternative: Alternative, node: int) -> list[Device]:
         """Return the devices that a want's selectors take on a node, without those on which one fails."""
-        found = candidates(self.index.inventory.view(node), want.selection)
-        return [c.device for c in found if c.device is not None and c.refusal is None]
+        matches = candidates(self.index.inventory.view(node), alternative.selection)
+        return [c.device for c in matches if c.device is not None and c.error is None]
 
-    def every(self, want: Want, node: int) -> tuple[list[Device], list[Device]]:
+    def all_devices(self, alternative: Alternative, node: int) -> tuple[list[Device], list[Device]]:
         """Return the required and the optional devices of a want for all devices on a node.
 
         An unshared device is included whether or not it is held; a shared one only while it can serve the
         request. A device that can never serve it is in neither set.
         """
-        own: list[Device] = []
+        exclusive: list[Device] = []
         shared: list[Device] = []
-        for device in self.matching(want, node):
-            if not (device.shared or want.asked) or want.taken(device) is not None:
-                (shared if device.shared else own).append(device)
-        return own, shared
+        for device in self.matching(alternative, node):
+            if (
+                not (device.shared or alternative.capacity_requests)
+                or alternative.consumption(device) is not None
+            ):
+                (shared if device.shared else exclusive).append(device)
+        return exclusive, shared
 
-    def refused(self, spec: ClaimSpec, node: int) -> bool:
+    def is_rejected(self, spec: ClaimSpec, node: int) -> bool:
         """Whether the allocator rejects a claim on a node before it searches for devices."""
         view = self.index.inventory.view(node)
         key = ("refused", spec.number)
         if key not in view.found:
-            view.found[key] = self._refused(spec, view)
+            view.found[key] = self._is_rejected(spec, view)
         return bool(view.found[key])
 
-    def _refused(self, spec: ClaimSpec, view: View) -> bool:
-        wants = [want for request in spec.requests for want in request.wants]
-        if self.index.inventory.fault or spec.constraint_fault is not None:
+    def _is_rejected(self, spec: ClaimSpec, view: View) -> bool:
+        alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
+        if self.index.inventory.error or spec.constraint_error is not None:
             return True
-        if any(want.fault is not None or want.selection is None for want in wants):
+        if any(
+            alternative.error is not None or alternative.selection is None for alternative in alternatives
+        ):
             return True
         if not self.cluster.gates.enabled("DRAPrioritizedList") and any(r.prioritized for r in spec.requests):
             return True
-        if any(want.all_devices for want in wants) and any(p.incomplete or p.invalid for p in view.pools):
+        if any(alternative.all_devices for alternative in alternatives) and any(
+            p.incomplete or p.invalid for p in view.pools
+        ):
             return True
-        if any(c.refusal for w in wants if w.all_devices for c in candidates(view, w.selection)):
+        if any(c.error for w in alternatives if w.all_devices for c in candidates(view, w.selection)):
             return True
-        least = sum(min(self._least(want, view) for want in request.wants) for request in spec.requests)
-        return least > MOST_RESULTS
+        min_devices = sum(
+            min(self._min_devices(alternative, view) for alternative in request.alternatives)
+            for request in spec.requests
+        )
+        return min_devices > MAX_RESULTS
 
-    def _least(self, want: Want, view: View) -> int:
-        return len(self.every(want, view.node)[0]) if want.all_devices else want.count
+    def _min_devices(self, alternative: Alternative, view: View) -> int:
+        return (
+            len(self.all_devices(alternative, view.node)[0]) if alternative.all_devices else alternative.count
+        )
 
-    def usable(self, want: Want, device: Device) -> bool:
+    def usable(self, alternative: Alternative, device: Device) -> bool:
         """Whether taints, gates and capacities allow a want to use a device."""
-        if device.barred or (device.taints and not tolerated(device.taints, want.tolerations)):
+        if device.barred or (device.taints and not tolerated(device.taints, alternative.tolerations)):
             return False
-        return not (device.shared or want.asked) or want.taken(device) is not None
+        return (
+            not (device.shared or alternative.capacity_requests)
+            or alternative.consumption(device) is not None
+        )
 
     def most(self, pod: int, limit: Ints) -> Ints:
         """Bound how many pods like one can have their private claims served on each node; int64[N].
 
         Counts the devices that each exact want may have, free or to be freed, if `limit` is not 0.
         """
-        found = limit.copy()
-        own = tuple(self.spec(key) for key in self.private.get(pod, ()))
-        everywhere = not requested(self.cluster, pod)  # no extended resources that only some nodes offer
+        max_pods = limit.copy()
+        specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
+        same_on_all_nodes = not requested(
+            self.cluster, pod
+        )  # no extended resources that only some nodes offer
         for node in np.flatnonzero(limit).tolist():
-            for spec in own if everywhere else self.private_specs(pod, node):
-                found[node] = min(found[node], self._served(spec, node))
-        return found
+            for spec in specs if same_on_all_nodes else self.private_specs(pod, node):
+                max_pods[node] = min(max_pods[node], self._max_claims(spec, node))
+        return max_pods
 
-    def _served(self, spec: ClaimSpec, node: int) -> int:
+    def _max_claims(self, spec: ClaimSpec, node: int) -> int:
         """Bound how many claims with equal requests can have devices on a node at once."""
         key = (spec.number, node)
-        if key not in self._most_served:
-            wants = [request.wants[0] for request in spec.requests if len(request.wants) == 1]
-            most = [0] if self.refused(spec, node) else [self._most(want, node) for want in wants]
-            self._most_served[key] = min(most, default=UNBOUNDED)
-        return self._most_served[key]
+        if key not in self._max_claims_cache:
+            alternatives = [
+                request.alternatives[0] for request in spec.requests if len(request.alternatives) == 1
+            ]
+            limits = (
+                [0]
+                if self.is_rejected(spec, node)
+                else [self._max_requests(alternative, node) for alternative in alternatives]
+            )
+            self._max_claims_cache[key] = min(limits, default=UNBOUNDED)
+        return self._max_claims_cache[key]
 
-    def _most(self, want: Want, node: int) -> int:
-        options = self.options(want, node)
-        if want.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
+    def _max_requests(self, alternative: Alternative, node: int) -> int:
+        options = self.options(alternative, node)
+        if alternative.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
             return UNBOUNDED if options else 0
-        if want.all_devices and not all(self.usable(want, device) for device in self.every(want, node)[0]):
+        if alternative.all_devices and not all(
+            self.usable(alternative, device) for device in self.all_devices(alternative, node)[0]
+        ):
             return 0
-        there = sum(len(found) for kind, found in options if self.may_be_free(kind))
-        return min(there, 1) if want.all_devices else there // want.count
+        available = sum(len(devices) for kind, devices in options if self.may_be_free(kind))
+        return min(available, 1) if alternative.all_devices else available // alternative.count
 
     def may_be_free(self, kind: DeviceKind) -> bool:
         """Whether the devices are free, or their holder may give them back in the round."""
         if kind.holder is None:
             return True
         consumers = self.claims.reserved.get(kind.holder, frozenset())
-        if kind.holder in self.index.held_fast and not self.leaves_alone(consumers):
+        if kind.holder in self.index.never_deallocated and not self.is_released_with(consumers):
             return False
-        return all(isinstance(i, int) and self._may_go(i) for i in consumers)
+        return all(isinstance(i, int) and self._may_leave(i) for i in consumers)
 
-    def leaves_alone(self, consumers: frozenset[Consumer]) -> bool:
+    def is_released_with(self, consumers: frozenset[Consumer]) -> bool:
         """Whether a claim goes with its consumers: all of them run, and there is one."""
         pods = self.cluster.pods
         return bool(consumers) and all(isinstance(i, int) and pods[i].initial_node >= 0 for i in consumers)
 
     @cached_property
-    def strongest(self) -> int | None:
+    def max_preemptor_priority(self) -> int | None:
         """Highest priority of a pod that may preempt."""
         pods = self.cluster.pods
         return max((pods[i].priority for i in self.cluster.pending if pods[i].preempts), default=None)
 
-    def _may_go(self, pod: int) -> bool:
+    def _may_leave(self, pod: int) -> bool:
         """Whether a pod is pending, may move, or a preemptor could remove it."""
         if self.cluster.pods[pod].initial_node < 0:
             return True
         if self.movable is not None:
             return pod in self.movable
-        return self.strongest is not None and min_preemptor_priority(self.cluster, pod) <= self.strongest
+        return (
+            self.max_preemptor_priority is not None
+            and min_preemptor_priority(self.cluster, pod) <= self.max_preemptor_priority
+        )
 
     def kind(self, device: Device) -> DeviceKind:
         """Return the kind of a device."""
         return self._kind_of[device.number]
 
-    def sort_devices(self, *, matter: bool) -> None:
+    def classify_devices(self, *, identity_matters: bool) -> None:
         """Group the devices into kinds.
 
         Parameters
         ----------
-        matter : bool
+        identity_matters : bool
             Whether it matters which of several like devices a claim gets: each is a kind of its own then, as
             far as that stays small.
         """
@@ -264,16 +292,16 @@ class DeviceProblem:
             for result in allocation.results:
                 if not result.admin and not (result.share and self.index.shares):
                     holders[self.index.inventory.identify(result.id)] = key
-        made: dict[Hashable, DeviceKind] = {}
-        seen = self._seen()
-        self.apart = matter and len(seen) <= MOST_APART
-        self.blurred = matter and not self.apart
-        for device, nodes in seen.values():
-            reach = self._reach(device)
+        kinds: dict[Hashable, DeviceKind] = {}
+        visible = self._visible_devices()
+        self.distinct_devices = identity_matters and len(visible) <= MAX_DISTINCT_DEVICES
+        self.ignores_identity = identity_matters and not self.distinct_devices
+        for device, nodes in visible.values():
+            accessible_nodes = self._accessible_nodes(device)
             holder = holders.get(device.identity)
-            alike: Hashable = (
+            kind_key: Hashable = (
                 device.number
-                if device.shared or self.apart
+                if device.shared or self.distinct_devices
                 else (
                     device.content,
                     tuple((t.key, t.value, t.effect) for t in device.taints),
@@ -281,28 +309,28 @@ class DeviceProblem:
                     device.barred,
                     holder,
                     nodes,
-                    None if reach is None else reach.tobytes(),
+                    None if accessible_nodes is None else accessible_nodes.tobytes(),
                 )
             )
-            if alike not in made:
-                made[alike] = DeviceKind(len(made), [], holder, reach)
-            made[alike].devices.append(device)
-            self._kind_of[device.number] = made[alike]
-        self.kinds = list(made.values())
+            if kind_key not in kinds:
+                kinds[kind_key] = DeviceKind(len(kinds), [], holder, accessible_nodes)
+            kinds[kind_key].devices.append(device)
+            self._kind_of[device.number] = kinds[kind_key]
+        self.kinds = list(kinds.values())
 
-    def _reach(self, device: Device) -> Bools | None:
+    def _accessible_nodes(self, device: Device) -> Bools | None:
         masks = [mask for mask in (device.slice.nodes, device.nodes) if mask is not None]
         return np.logical_and.reduce(masks) if masks else None
 
-    def _seen(self) -> dict[int, tuple[Device, tuple[int, ...]]]:
+    def _visible_devices(self) -> dict[int, tuple[Device, tuple[int, ...]]]:
         """Return the devices that nodes see, with these nodes: those of outdated generations are out."""
         inventory = self.index.inventory
-        seen: dict[int, tuple[Device, list[int]]] = {}
+        visible: dict[int, tuple[Device, list[int]]] = {}
         for node in range(self.cluster.n_nodes):
             for pool in inventory.view(node).pools:
                 for device in pool.devices:
-                    seen.setdefault(device.number, (device, []))[1].append(node)
-        return {number: (seen[number][0], tuple(seen[number][1])) for number in sorted(seen)}
+                    visible.setdefault(device.number, (device, []))[1].append(node)
+        return {number: (visible[number][0], tuple(visible[number][1])) for number in sorted(visible)}
 
 
 def may_merge(spec: ClaimSpec) -> bool:
@@ -312,8 +340,15 @@ def may_merge(spec: ClaimSpec) -> bool:
     attribute that all of them share. Every distribution of the counted devices then satisfies each pod's
     requests.
     """
-    plain = all(not want.all_devices and not want.admin for r in spec.requests for want in r.wants)
-    if sum(max(want.count for want in request.wants) for request in spec.requests) > MOST_RESULTS:
+    plain = all(
+        not alternative.all_devices and not alternative.admin
+        for r in spec.requests
+        for alternative in r.alternatives
+    )
+    if (
+        sum(max(alternative.count for alternative in request.alternatives) for request in spec.requests)
+        > MAX_RESULTS
+    ):
         return False
     matching = sum(not c.distinct for c in spec.constraints)
     return plain and matching == len(spec.constraints) <= 1

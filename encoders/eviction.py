@@ -54,7 +54,7 @@ def encode(ctx: Context) -> None:
         ctx.model.add(variable <= v.size * preemptors.of(v))
     violating = _budget_rows(ctx, preemptors)
     _limit_rows(ctx, violating)
-    _goals(ctx, violating)
+    _add_tiers(ctx, violating)
 
 
 class _Preemptors:
@@ -65,7 +65,7 @@ class _Preemptors:
         cluster = ctx.problem.cluster
         self._restricted = not all(preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes)
         self._literals: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
-        self._known: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
+        self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
     def of(self, v: VictimClass) -> cp_model.IntVar:
         """Give the literal for the preemptors that the queues allow."""
@@ -75,34 +75,36 @@ class _Preemptors:
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
 
-        def make() -> cp_model.IntVar:
-            near = ctx.problem.classes if everywhere else {c: None for n in nodes for c in ctx.classes_on(n)}
+        def new_literal() -> cp_model.IntVar:
+            candidates = (
+                ctx.problem.classes if everywhere else {c: None for n in nodes for c in ctx.classes_on(n)}
+            )
             literal = ctx.model.new_bool_var(f"preemptor[{cluster.pods[v.pod].key}]")
-            placed = ctx.placed(_preemptors_of(ctx.problem, v, near), None if everywhere else nodes)
+            placed = ctx.placed(_preemptors_of(ctx.problem, v, candidates), None if everywhere else nodes)
             ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
             return literal
 
-        kind = (victim_class(cluster, v.pod), v.free, v.min_preemptor_priority)
-        return ctx.memo(("queued preemptor", None if everywhere else nodes, kind), make)
+        queue_class = (victim_class(cluster, v.pod), v.free, v.min_preemptor_priority)
+        return ctx.memo(("queued preemptor", None if everywhere else nodes, queue_class), new_literal)
 
     def above(self, v: VictimClass, priority: int) -> cp_model.IntVar:
         """Give the literal for a victim's node, or for the nodes of all that leave with it."""
         ctx = self._ctx
         nodes = preemptor_nodes(ctx.problem.cluster, v.pod)
-        known = self._known.get((nodes, priority))
-        if known is not None:
-            return known
+        cached_literal = self._by_priority.get((nodes, priority))
+        if cached_literal is not None:
+            return cached_literal
         classes = {
             c.index: c for n in nodes for c in ctx.classes_on(n) if c.preempts and c.priority >= priority
         }
         # equal sets of classes share a literal: the lowest priority among them names the set
         key = (nodes, min((c.priority for c in classes.values()), default=priority))
         if key not in self._literals:
-            where = ",".join(ctx.problem.cluster.node_names[n] for n in nodes)
-            literal = ctx.model.new_bool_var(f"preemptor[{where},{key[1]}]")
+            node_names = ",".join(ctx.problem.cluster.node_names[n] for n in nodes)
+            literal = ctx.model.new_bool_var(f"preemptor[{node_names},{key[1]}]")
             ctx.at_most(Terms().add(literal, 1).extend(ctx.placed(classes.values(), nodes), -1), 0)
             self._literals[key] = literal
-        self._known[nodes, priority] = self._literals[key]
+        self._by_priority[nodes, priority] = self._literals[key]
         return self._literals[key]
 
 
@@ -114,13 +116,13 @@ def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]
 def _budget_rows(ctx: Context, preemptors: _Preemptors) -> dict[int, cp_model.IntVar]:
     """Add the rows of the budgets; return the violating counts of the victim classes that may exceed one."""
     violating: dict[int, cp_model.IntVar] = {}
-    for budget, victims in breakable(ctx.problem):
-        paid = Terms()
+    for budget, victims in violable_budgets(ctx.problem):
+        allowed_evictions = Terms()
         for v in victims:
             if v.index not in violating:
                 violating[v.index] = _violating(ctx, preemptors, v)
-            paid.extend(ctx.evicted([v])).add(violating[v.index], v.size, -1)
-        ctx.at_most(paid, budget.allowed, name=f"budget[{budget.key}]")
+            allowed_evictions.extend(ctx.evicted([v])).add(violating[v.index], v.size, -1)
+        ctx.at_most(allowed_evictions, budget.allowed, name=f"budget[{budget.key}]")
     return violating
 
 
@@ -128,16 +130,16 @@ def _limit_rows(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
     """Add the rows of the limits on evictions."""
     limits = ctx.problem.cluster.snapshot.limits
     if limits.evictions is not None:
-        ctx.at_most(ctx.evicted(_costly(ctx.problem)), limits.evictions, name="limit[evictions]")
+        ctx.at_most(ctx.evicted(_counted_victims(ctx.problem)), limits.evictions, name="limit[evictions]")
     if limits.violations is not None:
-        broken = Terms()
+        violations = Terms()
         for v in ctx.problem.victims:
             if v.index in violating:
-                broken.add(violating[v.index], v.size)
-        ctx.at_most(broken, limits.violations, name="limit[violations]")
+                violations.add(violating[v.index], v.size)
+        ctx.at_most(violations, limits.violations, name="limit[violations]")
 
 
-def _costly(problem: Problem) -> list[VictimClass]:
+def _counted_victims(problem: Problem) -> list[VictimClass]:
     """Return the victims whose eviction counts: those that do not terminate already."""
     return [v for v in problem.victims if not v.free]
 
@@ -151,19 +153,19 @@ def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_mode
     return variable
 
 
-def _goals(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
+def _add_tiers(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
     """Register the tiers: each victim costs at its level, a guarded violating one at that of its guard."""
-    leaving = (
-        Leaving(v.priority, v.guard, ctx.evictions[v.index], v.size, violating.get(v.index))
+    evictions = (
+        EvictionCount(v.priority, v.guard, ctx.evictions[v.index], v.size, violating.get(v.index))
         for v in ctx.problem.victims
         if not v.free
     )
-    for tier, terms in eviction_tiers(ctx.problem, leaving).items():
+    for tier, terms in eviction_tiers(ctx.problem, evictions).items():
         # no more of a class violate than leave
         ctx.goal(tier, "min", terms, least=0)
 
 
-class Leaving(NamedTuple):
+class EvictionCount(NamedTuple):
     """Victims of equal cost: the number evicted, at most `size`, and the number that violate a budget."""
 
     priority: int
@@ -173,31 +175,31 @@ class Leaving(NamedTuple):
     violating: cp_model.IntVar | None
 
 
-def eviction_tiers(problem: Problem, leaving: Iterable[Leaving]) -> dict[str, Terms]:
+def eviction_tiers(problem: Problem, evictions: Iterable[EvictionCount]) -> dict[str, Terms]:
     """Return the terms of each violation and eviction tier, level by level."""
-    broken = {level: Terms() for level in problem.levels}
-    gone: dict[tuple[int, int], Terms] = {}
-    for v in leaving:
+    violations = {level: Terms() for level in problem.levels}
+    evicted: dict[tuple[int, int], Terms] = {}
+    for v in evictions:
         level = problem.belongs_to(v.priority)
         if level is None:
             continue
-        counted = gone.setdefault((level, v.priority), Terms()).add(v.evicted, v.size)
-        breaking = problem.belongs_to(v.priority, v.guard)
-        if v.violating is None or breaking is None:
+        counted = evicted.setdefault((level, v.priority), Terms()).add(v.evicted, v.size)
+        violation_level = problem.belongs_to(v.priority, v.guard)
+        if v.violating is None or violation_level is None:
             continue
-        broken[breaking].add(v.violating, v.size)
-        if breaking != level:
+        violations[violation_level].add(v.violating, v.size)
+        if violation_level != level:
             counted.add(v.violating, v.size, -1)
-            gone.setdefault((breaking, v.priority), Terms()).add(v.violating, v.size)
-    found: dict[str, Terms] = {}
+            evicted.setdefault((violation_level, v.priority), Terms()).add(v.violating, v.size)
+    terms_by_tier: dict[str, Terms] = {}
     for level in problem.levels:
-        found[tiers.violations(level)] = broken[level]
-        for priority in sorted((q for at, q in gone if at == level), reverse=True):
-            found[tiers.evicted(level, priority)] = gone[level, priority]
-    return found
+        terms_by_tier[tiers.violations(level)] = violations[level]
+        for priority in sorted((q for charged_level, q in evicted if charged_level == level), reverse=True):
+            terms_by_tier[tiers.evicted(level, priority)] = evicted[level, priority]
+    return terms_by_tier
 
 
-def breakable(problem: Problem) -> Iterator[tuple[Budget, list[VictimClass]]]:
+def violable_budgets(problem: Problem) -> Iterator[tuple[Budget, list[VictimClass]]]:
     """Yield the budgets that their victims could exceed, with these; the others never bind."""
     covered: dict[int, list[VictimClass]] = {}
     for v in problem.victims:
@@ -208,25 +210,25 @@ def breakable(problem: Problem) -> Iterator[tuple[Budget, list[VictimClass]]]:
             yield problem.budgets[b], victims
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie the victims of a budget that they may exceed, of a limit, and of a queue with their preemptors."""
     if problem.mobility is not None:
         return
     queued: dict[tuple[str, int], list[VictimClass]] = {}
     for v in problem.victims:
-        if kind := victim_class(problem.cluster, v.pod):
-            queued.setdefault((kind, v.priority), []).append(v)
+        if queue_class := victim_class(problem.cluster, v.pod):
+            queued.setdefault((queue_class, v.priority), []).append(v)
     for victims in queued.values():
         yield Tie(_preemptors_of(problem, victims[0], problem.classes), victims)
-    exceeded = list(breakable(problem))
+    exceeded = list(violable_budgets(problem))
     for _, victims in exceeded:
         yield Tie((), victims)
-    limits, costly = problem.cluster.snapshot.limits, _costly(problem)
-    if limits.evictions is not None and sum(v.size for v in costly) > limits.evictions:
-        yield Tie((), costly)
-    broken = {v.index: v for _, victims in exceeded for v in victims}
-    if limits.violations is not None and sum(v.size for v in broken.values()) > limits.violations:
-        yield Tie((), list(broken.values()))
+    limits, counted = problem.cluster.snapshot.limits, _counted_victims(problem)
+    if limits.evictions is not None and sum(v.size for v in counted) > limits.evictions:
+        yield Tie((), counted)
+    violations = {v.index: v for _, victims in exceeded for v in victims}
+    if limits.violations is not None and sum(v.size for v in violations.values()) > limits.violations:
+        yield Tie((), list(violations.values()))
 
 
-FAMILY = Family(name, applies, encode, ties=ties)
+FAMILY = Family(name, applies, encode, ties=couplings)

@@ -38,36 +38,42 @@ def excess(
 
 
 def _group_excess(ctx: Context, group: SpreadGroup, label: str) -> Terms:
-    lowest = _lowest(ctx, group, label)
+    min_count = _lowest(ctx, group, label)
     cost = Terms()
     for domain in group.domains:
-        nodes = [*group.members(domain), *group.bystanders(domain)]
-        landing = [lit for c in group.carriers if (lit := ctx.lands(c, nodes)) is not None]
+        nodes = [*group.members(domain), *group.excluded_nodes(domain)]
+        placed_literals = [lit for c in group.carriers if (lit := ctx.lands(c, nodes)) is not None]
         skew = (
-            group.running_in(ctx, domain, left=True).extend(group.matches_in(ctx, domain)).extend(lowest, -1)
+            group.running_in(ctx, domain, after_evictions=True)
+            .extend(group.matches_in(ctx, domain))
+            .extend(min_count, -1)
         )
         upper = skew.high - group.constraint.max_skew
-        if upper <= 0 or not landing:
+        if upper <= 0 or not placed_literals:
             continue
-        over = ctx.model.new_int_var(0, upper, f"{label}/{domain}")
-        for literal in landing:
-            ctx.model.add(over >= skew.expression() - group.constraint.max_skew).only_enforce_if(literal)
-        cost.add(over, upper)
-    without = np.flatnonzero(group.domain_of < 0).tolist()
+        domain_excess = ctx.model.new_int_var(0, upper, f"{label}/{domain}")
+        for literal in placed_literals:
+            ctx.model.add(domain_excess >= skew.expression() - group.constraint.max_skew).only_enforce_if(
+                literal
+            )
+        cost.add(domain_excess, upper)
+    unlabelled = np.flatnonzero(group.domain_of < 0).tolist()
     for cls in group.carriers:
         price = price_without_key(ctx.problem.cluster, cls.pod, group.constraint)
-        cost.extend(ctx.placed([cls], without), price)
+        cost.extend(ctx.placed([cls], unlabelled), price)
     return cost
 
 
 def _lowest(ctx: Context, group: SpreadGroup, label: str) -> Terms:
-    lowest = Terms()
+    min_count = Terms()
     if group.counts_from_zero or not group.domains:
-        return lowest
-    totals = [group.running_in(ctx, d, left=True).extend(group.matches_in(ctx, d)) for d in group.domains]
-    upper = group.highest_minimum(totals)
+        return min_count
+    totals = [
+        group.running_in(ctx, d, after_evictions=True).extend(group.matches_in(ctx, d)) for d in group.domains
+    ]
+    upper = group.min_count_bound(totals)
     if upper:
-        lowest.add(ctx.model.new_int_var(0, upper, f"{label}/lowest"), upper)
+        min_count.add(ctx.model.new_int_var(0, upper, f"{label}/lowest"), upper)
         for total in totals:
-            ctx.at_most(Terms().extend(lowest).extend(total, -1), 0)
-    return lowest
+            ctx.at_most(Terms().extend(min_count).extend(total, -1), 0)
+    return min_count

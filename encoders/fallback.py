@@ -20,7 +20,7 @@ from ..framework.rules.spread import fallen_back_constraints
 from ..models import tiers
 from .excess import excess
 from .family import Family
-from .topology_spread import ties_of
+from .topology_spread import couplings_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,9 +42,9 @@ def encode(ctx: Context) -> None:
     ctx.goal(tiers.FALLBACK, "min", excess(ctx, fallen_back_constraints, "fallback"))
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the pods and nodes of a constraint that has fallen back."""
-    return ties_of(problem, fallen_back_constraints)
+    return couplings_of(problem, fallen_back_constraints)
 
 
-FAMILY = Family(name, applies, encode, ties=ties)
+FAMILY = Family(name, applies, encode, ties=couplings)

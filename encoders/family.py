@@ -70,7 +70,7 @@ def never(problem: Problem, cls: PodClass) -> bool:
     return False
 
 
-def never_beside(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def never_bound_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Return False."""
     return False
 
@@ -106,7 +106,7 @@ class Family:
     limit: Callable[[Problem, PodClass], Ints | None] = no_limit
     ties: Callable[[Problem], Iterable[Tie]] = no_ties
     order_sensitive: Callable[[Problem], Iterable[Relation]] = no_relations
-    heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_beside
+    heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_bound_last
     own_moves: Callable[[Problem, PodClass], bool] = never
 
     @property

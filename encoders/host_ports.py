@@ -38,34 +38,34 @@ def encode(ctx: Context) -> None:
     """Exclude conflicting pods on each node."""
     problem = ctx.problem
     pods = problem.cluster.pods
-    wanting = [c for c in problem.asking(name, problem.classes) if pods[c.pod].ports]
+    with_ports = [c for c in problem.asking(name, problem.classes) if pods[c.pod].ports]
     fixed: dict[int, list[int]] = {}
     for p in problem.fixed_pods:
         if pods[p].ports:
             fixed.setdefault(int(problem.state.node_of[p]), []).append(p)
     conflicting = cliques(
         (i, j)
-        for i, j in combinations(range(len(wanting)), 2)
-        if conflict(pods[wanting[i].pod].ports, pods[wanting[j].pod].ports)
+        for i, j in combinations(range(len(with_ports)), 2)
+        if conflict(pods[with_ports[i].pod].ports, pods[with_ports[j].pod].ports)
     )
     for node in range(problem.cluster.n_nodes):
-        literals = [ctx.lands(c, [node]) for c in wanting]
-        for c, lands in zip(wanting, literals, strict=True):
-            if lands is None:
+        literals = [ctx.lands(c, [node]) for c in with_ports]
+        for c, is_placed in zip(with_ports, literals, strict=True):
+            if is_placed is None:
                 continue
             ports = pods[c.pod].ports
             if any(conflict(ports, pods[p].ports) for p in fixed.get(node, ())):
-                ctx.model.add(lands == 0)
+                ctx.model.add(is_placed == 0)
             for v in problem.victims_on.get(node, ()):
                 if conflict(ports, pods[v.pod].ports):
-                    ctx.model.add_implication(lands, ctx.all_gone(v))
+                    ctx.model.add_implication(is_placed, ctx.all_gone(v))
         for members in conflicting:
-            here = [lands for k in members if (lands := literals[k]) is not None]
-            if len(here) > 1:
-                ctx.model.add_at_most_one(here)
+            on_node = [is_placed for k in members if (is_placed := literals[k]) is not None]
+            if len(on_node) > 1:
+                ctx.model.add_at_most_one(on_node)
 
 
-def heedless(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class takes host ports that only other profiles check."""
     return bool(problem.cluster.pods[cls.pod].ports) and unfiltered(problem, name, cls, others)
 
@@ -77,4 +77,4 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
     return np.ones(problem.cluster.n_nodes, dtype=np.int64)
 
 
-FAMILY = Family(name, applies, encode, limit=limit, heedless=heedless)
+FAMILY = Family(name, applies, encode, limit=limit, heedless=must_bind_last)

@@ -60,10 +60,10 @@ def applies(problem: Problem) -> bool:
 
 def encode(ctx: Context) -> None:
     """Add the rows of both kinds of terms."""
-    _newcomers_repel(ctx)
-    _newcomers_repel_running(ctx)
-    _running_repel_newcomers(ctx)
-    _attract(ctx)
+    _anti_affinity_among_pending(ctx)
+    _anti_affinity_of_pending(ctx)
+    _anti_affinity_of_running(ctx)
+    _add_affinity(ctx)
 
 
 def _domains(ctx: Context, key: str, classes: Iterable[PodClass]) -> Iterator[Bools]:
@@ -95,7 +95,7 @@ def _is_symmetric(term: AffinityTerm) -> bool:
     return term.namespaces is not None or term.namespace_selector is None or term.namespace_selector.is_empty
 
 
-def _refused_after(problem: Problem, key: str, later: PodClass, earlier: PodClass) -> bool:
+def _is_rejected_after(problem: Problem, key: str, later: PodClass, earlier: PodClass) -> bool:
     """Whether `later` fails in a domain of `key` that already contains `earlier`."""
     cluster = problem.cluster
     return any(
@@ -107,16 +107,16 @@ def _refused_after(problem: Problem, key: str, later: PodClass, earlier: PodClas
     )
 
 
-def _newcomers_repel(ctx: Context) -> None:
+def _anti_affinity_among_pending(ctx: Context) -> None:
     problem = ctx.problem
     cluster = problem.cluster
-    asking = problem.asking(name, problem.classes)
-    keys = sorted({t.topology_key for c in asking for t in required_anti_affinity(cluster, c.pod)})
-    filtered = frozenset(asking)
+    subject = problem.asking(name, problem.classes)
+    keys = sorted({t.topology_key for c in subject for t in required_anti_affinity(cluster, c.pod)})
+    filtered = frozenset(subject)
     for key in keys:
         candidates = {
             (a, b) if a.index <= b.index else (b, a)
-            for a in asking
+            for a in subject
             for term in required_anti_affinity(cluster, a.pod)
             if term.topology_key == key
             for b in _matching(problem, term).classes
@@ -125,35 +125,37 @@ def _newcomers_repel(ctx: Context) -> None:
         pairs = [
             (a, b)
             for a, b in sorted(candidates, key=lambda pair: (pair[0].index, pair[1].index))
-            if _refused_after(problem, key, a, b) and _refused_after(problem, key, b, a)
+            if _is_rejected_after(problem, key, a, b) and _is_rejected_after(problem, key, b, a)
         ]
-        alone = [a for a, b in pairs if a is b]
+        self_conflicting = [a for a, b in pairs if a is b]
         classes = {c.index: c for pair in pairs for c in pair}
-        together = cliques((a.index, b.index) for a, b in pairs if a is not b)
+        conflict_cliques = cliques((a.index, b.index) for a, b in pairs if a is not b)
         for nodes in _domains(ctx, key, classes.values()):
-            where = np.flatnonzero(nodes).tolist()
-            for cls in alone:
-                ctx.at_most(ctx.placed([cls], where), 1)
-            for members in together:
-                here = [lands for i in members if (lands := ctx.lands(classes[i], where)) is not None]
-                if len(here) > 1:
-                    ctx.model.add_at_most_one(here)
+            node_list = np.flatnonzero(nodes).tolist()
+            for cls in self_conflicting:
+                ctx.at_most(ctx.placed([cls], node_list), 1)
+            for members in conflict_cliques:
+                in_domain = [
+                    is_placed for i in members if (is_placed := ctx.lands(classes[i], node_list)) is not None
+                ]
+                if len(in_domain) > 1:
+                    ctx.model.add_at_most_one(in_domain)
 
 
-def _newcomers_repel_running(ctx: Context) -> None:
+def _anti_affinity_of_pending(ctx: Context) -> None:
     problem = ctx.problem
     cluster = problem.cluster
     for cls in problem.asking(name, problem.classes):
         for term in required_anti_affinity(cluster, cls.pod):
-            found = _matching(problem, term)
+            matching = _matching(problem, term)
             for nodes in _domains(ctx, term.topology_key, [cls]):
-                if found.fixed[nodes].any():
+                if matching.fixed[nodes].any():
                     _forbid(ctx, cls, nodes)
                 else:
-                    _all_leave_first(ctx, cls, nodes, [v for v in found.victims if nodes[v.node]])
+                    _require_eviction(ctx, cls, nodes, [v for v in matching.victims if nodes[v.node]])
 
 
-def _running_repel_newcomers(ctx: Context) -> None:
+def _anti_affinity_of_running(ctx: Context) -> None:
     problem = ctx.problem
     cluster = problem.cluster
     victims = _repelling_victims(problem)
@@ -169,7 +171,7 @@ def _running_repel_newcomers(ctx: Context) -> None:
             _forbid(ctx, cls, np.isin(ids, ids[fixed > 0]) & (ids >= 0))
             for v in victims.get(group.term, ()):
                 if ids[v.node] >= 0:
-                    _all_leave_first(ctx, cls, np.asarray(ids == ids[v.node]), [v])
+                    _require_eviction(ctx, cls, np.asarray(ids == ids[v.node]), [v])
 
 
 def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
@@ -179,14 +181,14 @@ def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
             ctx.model.add(variable == 0)
 
 
-def _all_leave_first(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterable[VictimClass]) -> None:
+def _require_eviction(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterable[VictimClass]) -> None:
     for v in victims:
-        lands = ctx.lands(cls, nodes)
-        if lands is not None:
-            ctx.model.add_implication(lands, ctx.all_gone(v))
+        is_placed = ctx.lands(cls, nodes)
+        if is_placed is not None:
+            ctx.model.add_implication(is_placed, ctx.all_gone(v))
 
 
-def _attract(ctx: Context) -> None:
+def _add_affinity(ctx: Context) -> None:
     problem = ctx.problem
     groups: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
     for cls in problem.asking(name, problem.classes):
@@ -194,44 +196,46 @@ def _attract(ctx: Context) -> None:
         if terms:
             groups.setdefault(terms, []).append(cls)
     for terms, classes in groups.items():
-        _attract_group(ctx, terms, classes)
+        _add_affinity_terms(ctx, terms, classes)
 
 
-def _attract_group(ctx: Context, terms: tuple[AffinityTerm, ...], classes: list[PodClass]) -> None:
+def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: list[PodClass]) -> None:
     problem = ctx.problem
     cluster = problem.cluster
     matches = problem.by_labels(lambda j: all(matches_incoming(cluster, t, j) for t in terms))
-    found = _matching(problem, *terms)
+    matching = _matching(problem, *terms)
     starters = [c for c in classes if matches(c.pod)]
     keyed = np.zeros(cluster.n_nodes, bool)
     for term in terms:
         keyed |= cluster.domains(term.topology_key).ids >= 0
-    running = [v for v in found.victims if keyed[v.node]]
+    running = [v for v in matching.victims if keyed[v.node]]
     start: dict[int, Terms] = {}
-    if starters and not found.fixed[keyed].any():
+    if starters and not matching.fixed[keyed].any():
         start = _starters(ctx, starters, running)
     for cls in classes:
-        support = [c for c in found.classes if c not in starters] if cls in starters else list(found.classes)
+        support = (
+            [c for c in matching.classes if c not in starters] if cls in starters else list(matching.classes)
+        )
         for term in terms:
             ids = cluster.domains(term.topology_key).ids
             _forbid(ctx, cls, ids < 0)
             for nodes in _domains(ctx, term.topology_key, [cls]):
-                if found.fixed[nodes].any() or any(nodes[v.node] for v in running):
+                if matching.fixed[nodes].any() or any(nodes[v.node] for v in running):
                     continue
-                where = np.flatnonzero(nodes).tolist()
-                reasons = ctx.placed(support, where)
+                node_list = np.flatnonzero(nodes).tolist()
+                reasons = ctx.placed(support, node_list)
                 if cls in starters:
-                    for node in where:
+                    for node in node_list:
                         reasons.extend(start.get(node, Terms()))
-                lands = ctx.lands(cls, nodes)
-                if lands is not None:
-                    ctx.at_most(Terms().add(lands, 1).extend(reasons, -1), 0)
+                is_placed = ctx.lands(cls, nodes)
+                if is_placed is not None:
+                    ctx.at_most(Terms().add(is_placed, 1).extend(reasons, -1), 0)
 
 
 def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]) -> dict[int, Terms]:
     """Return a literal for each node if the first pod may start, at most one of them true."""
     literals: dict[int, Terms] = {}
-    every = Terms()
+    total = Terms()
     for node in range(ctx.problem.cluster.n_nodes):
         placed = ctx.placed(starters, [node])
         if not placed.variables:
@@ -243,24 +247,24 @@ def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]
         for v in running:
             ctx.model.add_implication(literal, ctx.all_gone(v))
         literals[node] = Terms().add(literal, 1)
-        every.add(literal, 1)
-    ctx.at_most(every, 1)
+        total.add(literal, 1)
+    ctx.at_most(total, 1)
     return literals
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the carriers of required terms, pending or evictable, to the pods that the terms match."""
     attracted: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
     for cls in problem.classes:
         if terms := required_affinity(problem.cluster, cls.pod):
             attracted.setdefault(terms, []).append(cls)
     for terms, classes in attracted.items():
-        found = _matching(problem, *terms)
-        if found.classes or found.victims:
-            yield Tie([*found.classes, *classes], found.victims)
+        matching = _matching(problem, *terms)
+        if matching.classes or matching.victims:
+            yield Tie([*matching.classes, *classes], matching.victims)
         else:
             yield from (Tie([cls], ()) for cls in classes)
-    yield from ties_of(problem, required_anti_affinity)
+    yield from couplings_of(problem, required_anti_affinity)
     for term, victims in _repelling_victims(problem).items():
         if repelled := _repelled(problem, term).classes:
             yield Tie(repelled, victims)
@@ -268,18 +272,20 @@ def ties(problem: Problem) -> Iterator[Tie]:
 
 def _repelling_victims(problem: Problem) -> dict[AffinityTerm, list[VictimClass]]:
     """Group the possible victims by their required anti-affinity terms."""
-    found: dict[AffinityTerm, list[VictimClass]] = {}
+    victims_by_term: dict[AffinityTerm, list[VictimClass]] = {}
     for victim in problem.victims:
         for term in required_anti_affinity(problem.cluster, victim.pod):
-            found.setdefault(term, []).append(victim)
-    return found
+            victims_by_term.setdefault(term, []).append(victim)
+    return victims_by_term
 
 
-def ties_of(problem: Problem, terms_of: Callable[[Cluster, int], Sequence[AffinityTerm]]) -> Iterator[Tie]:
+def couplings_of(
+    problem: Problem, terms_of: Callable[[Cluster, int], Sequence[AffinityTerm]]
+) -> Iterator[Tie]:
     """Couple pending carriers of terms to the pods that each term matches."""
     for term, classes in _carriers(problem, terms_of).items():
-        found = _matching(problem, term)  # includes those that it matches on an existing pod
-        yield Tie([*found.classes, *classes], found.victims)
+        matching = _matching(problem, term)  # includes those that it matches on an existing pod
+        yield Tie([*matching.classes, *classes], matching.victims)
 
 
 def _carriers(
@@ -295,14 +301,14 @@ def _carriers(
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate carriers of affinity to the pods that match it, and pairs that repel in one order only."""
     cluster = problem.cluster
-    lopsided = _one_way_pairs(problem)
+    one_way = _one_way_pairs(problem)
     for cls in problem.classes:
         terms = required_affinity(cluster, cls.pod)
         if terms and problem.asking(name, [cls]):
-            found = _matching(problem, *terms)
-            yield Relation(cls, found.classes, found.victims, supporting=True)
-        if cls in lopsided:
-            yield Relation(cls, list(lopsided[cls]))
+            matching = _matching(problem, *terms)
+            yield Relation(cls, matching.classes, matching.victims, supporting=True)
+        if cls in one_way:
+            yield Relation(cls, list(one_way[cls]))
 
 
 def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
@@ -312,7 +318,7 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
     """
     cluster = problem.cluster
     unfiltered = frozenset(problem.classes).difference(problem.asking(name, problem.classes))
-    found: dict[PodClass, dict[PodClass, None]] = {}
+    pairs: dict[PodClass, dict[PodClass, None]] = {}
     for term, carriers in _carriers(problem, required_anti_affinity).items():
         if _is_symmetric(term) and not unfiltered:
             continue
@@ -322,29 +328,29 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
         for a in carriers:
             for b in matching if a in unfiltered else suspects:
                 if _one_way(cluster, a.pod, b.pod):
-                    found.setdefault(a, {})[b] = found.setdefault(b, {})[a] = None
-    return found
+                    pairs.setdefault(a, {})[b] = pairs.setdefault(b, {})[a] = None
+    return pairs
 
 
 def _one_way(cluster: Cluster, a: int, b: int) -> bool:
     """Whether some anti-affinity between two pending pods holds in one order of binding only."""
 
-    def refused(later: int, earlier: int) -> frozenset[str]:
+    def rejecting_keys(later: int, earlier: int) -> frozenset[str]:
         if not cluster.profile(later).filters(name):
             return frozenset()
-        own = {
+        incoming_keys = {
             t.topology_key
             for t in required_anti_affinity(cluster, later)
             if matches_incoming(cluster, t, earlier)
         }
-        theirs = {
+        existing_keys = {
             t.topology_key
             for t in required_anti_affinity(cluster, earlier)
             if matches_existing(cluster, t, later)
         }
-        return frozenset(own | theirs)
+        return frozenset(incoming_keys | existing_keys)
 
-    return refused(a, b) != refused(b, a)
+    return rejecting_keys(a, b) != rejecting_keys(b, a)
 
 
-FAMILY = Family(name, applies, encode, ties=ties, order_sensitive=order_sensitive)
+FAMILY = Family(name, applies, encode, ties=couplings, order_sensitive=order_sensitive)

@@ -83,17 +83,17 @@ def add_at_most(
     if sum(r for r in map(mul, coefficients, uppers) if r > 0) <= bound:
         return
     if not all(coefficients) or not all(uppers):
-        kept = [k for k, (c, s) in enumerate(zip(coefficients, uppers, strict=True)) if c and s]
-        coefficients = [coefficients[k] for k in kept]
-        variables = [variables[k] for k in kept]
-        uppers = [uppers[k] for k in kept]
+        nonzero = [k for k, (c, s) in enumerate(zip(coefficients, uppers, strict=True)) if c and s]
+        coefficients = [coefficients[k] for k in nonzero]
+        variables = [variables[k] for k in nonzero]
+        uppers = [uppers[k] for k in nonzero]
     divisor = gcd(*coefficients) or 1
     if divisor > 1:
         coefficients = [c // divisor for c in coefficients]
         bound //= divisor
-    reach = list(map(mul, coefficients, uppers))
-    lowest = sum(r for r in reach if r < 0)
-    if sum(reach) - 2 * lowest < LIMIT:
+    extremes = list(map(mul, coefficients, uppers))
+    lowest = sum(r for r in extremes if r < 0)
+    if sum(extremes) - 2 * lowest < LIMIT:
         # Past the lowest sum the row is infeasible; clamping keeps its right side inside the safe range.
         add_row(model, coefficients, variables, LOWEST, max(bound, lowest - 1), when=when, name=name)
         return

@@ -63,13 +63,13 @@ class Mobility:
         rules = self.rules
         jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
         unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy
-        found: dict[int, Hashable] = {
+        keys: dict[int, Hashable] = {
             self.successors[i]: i if i in unique else jobs[i] for i in {*jobs, *unique}
         }
         for k, quota in enumerate(rules.allowances.quotas):
             for i, amount in quota.growth.items():
-                found[self.successors[i]] = found.get(self.successors[i]), k, amount
-        return found | {i: i for i in rules.nominees}
+                keys[self.successors[i]] = keys.get(self.successors[i]), k, amount
+        return keys | {i: i for i in rules.nominees}
 
     @property
     def limit(self) -> int:
@@ -83,4 +83,7 @@ class Mobility:
 
     def at_floor(self, node: int, in_use: Bools) -> bool:
         """Whether freeing a node would take its group below the minimum."""
-        return any(node in nodes and (~in_use[list(nodes)]).sum() >= most for nodes, most in self.floors)
+        return any(
+            node in nodes and (~in_use[list(nodes)]).sum() >= max_emptied
+            for nodes, max_emptied in self.floors
+        )

@@ -46,15 +46,15 @@ if TYPE_CHECKING:
 name = names.DEFAULT_PREEMPTION
 
 #: The largest capacity of a node in the scaled rows; sums of Booleans stay far below 2^31.
-_GRAINS: Final = 2**16
+_MAX_SCALED_CAPACITY: Final = 2**16
 
 
-def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
+def encode_move_rules(ctx: Context, move_spec: Mobility) -> None:
     """Add the rows. `Mobility.distinctions` keeps the pods concerned in classes of their own."""
-    problem, rules = ctx.problem, mobility.rules
+    problem, rules = ctx.problem, move_spec.rules
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     class_of = {pod: c for c in problem.classes for pod in c.pods}
-    for limit in mobility.retry_limits:
+    for limit in move_spec.retry_limits:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
     for quota, growth, free in rules.allowances.quotas:
@@ -66,23 +66,23 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
         for i in pods:
             ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * moves)
     for pods in rules.sharers:
-        for one, other in pairwise(class_of[mobility.successors[i]] for i in pods):
+        for one, other in pairwise(class_of[move_spec.successors[i]] for i in pods):
             for node in np.flatnonzero(one.mask | other.mask).tolist():
                 ctx.model.add(
                     ctx.placed([one], [node]).expression() == ctx.placed([other], [node]).expression()
                 )
-    if not mobility.admits:  # otherwise a nominated pod may be placed elsewhere
+    if not move_spec.admits:  # otherwise a nominated pod may be placed elsewhere
         for node, priority in sorted(
             {(n, problem.cluster.pods[i].priority) for i, n in rules.nominees.items()}
         ):
-            _reserve(ctx, mobility, node, priority)
+            _reserve(ctx, move_spec, node, priority)
 
 
-def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
+def _reserve(ctx: Context, move_spec: Mobility, node: int, priority: int) -> None:
     """Keep replacements up to a priority out of the capacity of the nominated pods from that priority up."""
     problem, cluster = ctx.problem, ctx.problem.cluster
     nominees = [
-        i for i, n in mobility.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
+        i for i, n in move_spec.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
     ]
     classes = [c for c in ctx.classes_on(node) if c.priority <= priority and c.bounded and not c.served]
     victims = problem.victims_on.get(node, ())
@@ -92,10 +92,10 @@ def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None
         add_at_most(ctx.model, amounts, terms.variables, terms.uppers, max(int(free), 0))
 
 
-def add_floors(model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
+def add_floors(model: cp_model.CpModel, move_spec: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
     """Keep node groups at their minimum size, given a literal for each node that may become free."""
-    for nodes, most in mobility.floors:
-        model.add(sum(free[n] for n in nodes if n in free) <= most)
+    for nodes, upper in move_spec.floors:
+        model.add(sum(free[n] for n in nodes if n in free) <= upper)
 
 
 def applies(problem: Problem) -> bool:
@@ -106,70 +106,72 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows for replacements, the move limit, and the tiers of the goal and of the moves."""
     problem = ctx.problem
-    mobility = problem.mobility
-    assert mobility is not None
-    leavers = leavers_of(problem)
+    move_spec = problem.mobility
+    assert move_spec is not None
+    movable = movable_by_class(problem)
     for cls in problem.classes:
-        leaving = leavers.get(cls.index, ())
-        if leaving:
+        moved = movable.get(cls.index, ())
+        if moved:
             label = problem.cluster.pods[cls.pod].key
-            back = ctx.evicted(leaving).extend(ctx.placed([cls]), -1)
-            ctx.at_most(back, 0, name=f"returns[{label}]")
-            came = ctx.placed([cls]).extend(ctx.evicted(leaving), -1)
-            ctx.at_most(came, waiting(problem, cls), name=f"comes[{label}]")
-    gone = ctx.evicted(problem.victims)
-    if mobility.most is not None:
-        ctx.at_most(gone, mobility.most, name="limit[moves]")
-    encode_move_rules(ctx, mobility)
-    _gain(ctx, mobility, leavers)
-    ctx.goal(tiers.MOVES, "min", gone, most=mobility.most)
-    if mobility.memory:
+            unreplaced = ctx.evicted(moved).extend(ctx.placed([cls]), -1)
+            ctx.at_most(unreplaced, 0, name=f"returns[{label}]")
+            newly_placed = ctx.placed([cls]).extend(ctx.evicted(moved), -1)
+            ctx.at_most(newly_placed, n_pending(problem, cls), name=f"comes[{label}]")
+    all_moved = ctx.evicted(problem.victims)
+    if move_spec.most is not None:
+        ctx.at_most(all_moved, move_spec.most, name="limit[moves]")
+    encode_move_rules(ctx, move_spec)
+    _add_goal_tiers(ctx, move_spec, movable)
+    ctx.goal(tiers.MOVES, "min", all_moved, most=move_spec.most)
+    if move_spec.memory:
         memory = problem.cluster.resources.index("memory")
-        ctx.goal(tiers.MOVED_MEMORY, "min", gone.weighted([int(v.usage[memory]) for v in problem.victims]))
+        ctx.goal(
+            tiers.MOVED_MEMORY, "min", all_moved.weighted([int(v.usage[memory]) for v in problem.victims])
+        )
 
 
-def leavers_of(problem: Problem) -> dict[int, list[VictimClass]]:
+def movable_by_class(problem: Problem) -> dict[int, list[VictimClass]]:
     """Class -> the victims whose successors are of it."""
 
     def find() -> dict[int, list[VictimClass]]:
         if problem.mobility is None:
             return {}
         class_of = {i: c.index for c in problem.classes for i in c.pods}
-        found: dict[int, list[VictimClass]] = {}
+        by_class: dict[int, list[VictimClass]] = {}
         for v in problem.victims:
-            found.setdefault(class_of[problem.mobility.successors[v.pod]], []).append(v)
-        return found
+            by_class.setdefault(class_of[problem.mobility.successors[v.pod]], []).append(v)
+        return by_class
 
     return problem.memo("leavers", find)
 
 
-def waiting(problem: Problem, cls: PodClass) -> int:
+def n_pending(problem: Problem, cls: PodClass) -> int:
     """Count the pods of a class that wait in the input."""
-    return cls.size - sum(v.size for v in leavers_of(problem).get(cls.index, ()))
+    return cls.size - sum(v.size for v in movable_by_class(problem).get(cls.index, ()))
 
 
-def _gain(ctx: Context, mobility: Mobility, leavers: dict[int, list[VictimClass]]) -> None:
+def _add_goal_tiers(ctx: Context, move_spec: Mobility, movable: dict[int, list[VictimClass]]) -> None:
     problem = ctx.problem
-    if mobility.admits:
+    if move_spec.admits:
         for level in problem.levels:
             classes = [c for c in problem.classes if c.priority == level]
-            most = sum(min(waiting(problem, c), int(c.limit.sum())) for c in classes)
-            came = ctx.placed(classes)
+            upper = sum(min(n_pending(problem, c), int(c.limit.sum())) for c in classes)
+            newly_placed = ctx.placed(classes)
             for cls in classes:
-                came.extend(ctx.evicted(leavers.get(cls.index, ())), -1)
-            ctx.goal(tiers.scheduled(level), "max", came, least=0, most=most)
-    if mobility.goal in PREFERENCES:
-        PREFERENCES[mobility.goal].encode(ctx)
-    elif mobility.goal == tiers.SKEW:
+                newly_placed.extend(ctx.evicted(movable.get(cls.index, ())), -1)
+            ctx.goal(tiers.scheduled(level), "max", newly_placed, least=0, most=upper)
+    if move_spec.goal in PREFERENCES:
+        PREFERENCES[move_spec.goal].encode(ctx)
+    elif move_spec.goal == tiers.SKEW:
         skew_repair.encode(ctx)
-    elif mobility.goal != "admit":
-        _free_nodes(ctx, mobility)
+    elif move_spec.goal != "admit":
+        _free_nodes(ctx, move_spec)
 
 
-def _free_nodes(ctx: Context, mobility: Mobility) -> None:
+def _free_nodes(ctx: Context, move_spec: Mobility) -> None:
     cluster = ctx.problem.cluster
-    free, paid = Terms(), Terms()
-    for node in np.flatnonzero(~mobility.kept).tolist():
+    free, price = Terms(), Terms()
+    for node in np.flatnonzero(~move_spec.kept).tolist():
         literal = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # every purchase is paid for
             ctx.model.add(literal + ctx.bought[node] == 1)
@@ -178,22 +180,22 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
             row = (ctx.evictions[v.index], literal)
             add_row(ctx.model, (-1, v.size), row, LOWEST, 0)
         for cls in ctx.classes_on(node):
-            most = int(cls.limit[node])
-            add_row(ctx.model, (1, most), (ctx.counts[cls.index, node], literal), LOWEST, most)
-        _room_rows(ctx, node, victims, literal)
+            upper = int(cls.limit[node])
+            add_row(ctx.model, (1, upper), (ctx.counts[cls.index, node], literal), LOWEST, upper)
+        _add_load_rows(ctx, node, victims, literal)
         free.add(literal, 1)
-        if mobility.prices is not None:
-            paid.add(literal, 1, -int(mobility.prices[node]))
+        if move_spec.prices is not None:
+            price.add(literal, 1, -int(move_spec.prices[node]))
     add_floors(
-        ctx.model, mobility, dict(zip(np.flatnonzero(~mobility.kept).tolist(), free.variables, strict=True))
+        ctx.model, move_spec, dict(zip(np.flatnonzero(~move_spec.kept).tolist(), free.variables, strict=True))
     )
-    if mobility.prices is not None:
-        paid.constant = int(mobility.prices.sum())
-        ctx.goal(tiers.PRICE, "min", paid)
+    if move_spec.prices is not None:
+        price.constant = int(move_spec.prices.sum())
+        ctx.goal(tiers.PRICE, "min", price)
     ctx.goal(tiers.FREE_NODES, "max", free)
 
 
-def _room_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal: object) -> None:
+def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal: object) -> None:
     """Add the scaled rows that link a node's load to whether it is empty."""
     problem = ctx.problem
     classes = [
@@ -201,7 +203,7 @@ def _room_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal:
         for c in problem.asking(names.NODE_RESOURCES_FIT, ctx.classes_on(node))
         if c.bounded and not c.served
     ]
-    newcomers, leaving = ctx.placed(classes, [node]), ctx.evicted(victims)
+    placed, moved = ctx.placed(classes, [node]), ctx.evicted(victims)
     amounts: list[tuple[list[int], list[int], int]] = [
         ([1] * len(classes), [1] * len(victims), int(problem.slots_now[node]))
     ]
@@ -213,23 +215,25 @@ def _room_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal:
         )
         for r in range(len(problem.cluster.resources))
     ]
-    for asked, used, now in amounts:
-        room = now + sum(u * v.size for u, v in zip(used, victims, strict=True))
-        if now < 0 or room <= 0 or not (any(asked) or any(used)):
+    for requests, usages, free_now in amounts:
+        capacity = free_now + sum(u * v.size for u, v in zip(usages, victims, strict=True))
+        if free_now < 0 or capacity <= 0 or not (any(requests) or any(usages)):
             continue
-        grain = -(-room // _GRAINS)
-        held = [u // grain for u in used]
-        row = newcomers.weighted([a // grain for a in asked]).extend(leaving.weighted([-h for h in held]))
-        row.constant = sum(h * v.size for h, v in zip(held, victims, strict=True))
-        row.add(literal, 1, room // grain)  # type: ignore[arg-type]
-        ctx.at_most(row, room // grain, name=f"free.room[{problem.cluster.node_names[node]}]")
+        scale = -(-capacity // _MAX_SCALED_CAPACITY)
+        scaled_usages = [u // scale for u in usages]
+        row = placed.weighted([a // scale for a in requests]).extend(
+            moved.weighted([-h for h in scaled_usages])
+        )
+        row.constant = sum(h * v.size for h, v in zip(scaled_usages, victims, strict=True))
+        row.add(literal, 1, capacity // scale)  # type: ignore[arg-type]
+        ctx.at_most(row, capacity // scale, name=f"free.room[{problem.cluster.node_names[node]}]")
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple each moved pod to its replacement; a limit on moves couples them all."""
     if problem.mobility is None:
         return
-    for index, victims in leavers_of(problem).items():
+    for index, victims in movable_by_class(problem).items():
         yield Tie([problem.classes[index]], victims)
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     for pods in (*problem.mobility.rules.sharers, *(limit.pods for limit in problem.mobility.retry_limits)):
@@ -240,4 +244,4 @@ def ties(problem: Problem) -> Iterator[Tie]:
         yield Tie((), problem.victims)
 
 
-FAMILY = Family(name, applies, encode, ties=ties)
+FAMILY = Family(name, applies, encode, ties=couplings)

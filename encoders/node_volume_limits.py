@@ -50,18 +50,18 @@ def encode(ctx: Context) -> None:
     """Add a row for each node and driver with a limit that a pending pod's volume can reach."""
     problem = ctx.problem
     attachments = attachments_of(problem.cluster)
-    bringing = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
+    with_volumes = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
     for node in range(problem.cluster.n_nodes):
-        here = [c for c in bringing if ctx.count(c, node) is not None]
+        on_node = [c for c in with_volumes if ctx.count(c, node) is not None]
         for driver, limits in attachments.limits.items():
             if limits[node] != UNLIMITED and any(
-                v.driver == driver for c in here for v in attachments.of(c.pod)
+                v.driver == driver for c in on_node for v in attachments.of(c.pod)
             ):
-                _Row(ctx, node, driver).encode(here, int(limits[node]))
+                _DriverLimit(ctx, node, driver).encode(on_node, int(limits[node]))
 
 
 @dataclass
-class _Row:
+class _DriverLimit:
     """The volumes that one driver attaches to one node."""
 
     ctx: Context
@@ -71,72 +71,72 @@ class _Row:
     def encode(self, classes: list[PodClass], limit: int) -> None:
         problem = self.ctx.problem
         assert problem.state.volumes is not None
-        now = int(problem.state.volumes.counts[self.driver][self.node])
+        n_attached = int(problem.state.volumes.counts[self.driver][self.node])
         terms = Terms()
         users: dict[tuple[str, str], list[PodClass]] = {}
-        new: list[PodClass] = []
+        attaching: list[PodClass] = []
         for cls in classes:
-            own, shared = self._brought(cls.pod)
-            if own:
-                terms.extend(self.ctx.placed([cls], [self.node]), own)
-                new.append(cls)
+            n_exclusive, shared = self._volumes_of(cls.pod)
+            if n_exclusive:
+                terms.extend(self.ctx.placed([cls], [self.node]), n_exclusive)
+                attaching.append(cls)
             for volume in shared:
                 if volume.identity not in users:
                     users[volume.identity] = []
                 users[volume.identity].append(cls)
         victims: dict[tuple[str, str], list[VictimClass]] = {}
         for victim in problem.victims_on.get(self.node, ()):
-            own, shared = self._brought(victim.pod)
-            if own:
-                terms.extend(self.ctx.evicted([victim]), -own)
+            n_exclusive, shared = self._volumes_of(victim.pod)
+            if n_exclusive:
+                terms.extend(self.ctx.evicted([victim]), -n_exclusive)
             for volume in shared:
                 victims.setdefault(volume.identity, []).append(victim)
-        stays = self._staying()
+        always_attached = self._always_attached()
         for identity in dict.fromkeys((*users, *victims)):
-            if identity in stays:
+            if identity in always_attached:
                 continue
-            here = victims.get(identity, [])
-            terms.add(self._attached(identity, users.get(identity, []), here), 1)
-            if here:
-                now -= 1
+            holders = victims.get(identity, [])
+            terms.add(self._attached(identity, users.get(identity, []), holders), 1)
+            if holders:
+                n_attached -= 1
             elif not self._unchecked(identity):
-                new += users[identity]
+                attaching += users[identity]
         self._add(
             terms,
-            limit - now,
-            beyond=int(problem.state.volumes.counts[self.driver][self.node]) > limit,
-            new=new,
+            limit - n_attached,
+            over_limit=int(problem.state.volumes.counts[self.driver][self.node]) > limit,
+            new=attaching,
         )
 
-    def _brought(self, pod: int) -> tuple[int, list[Attached]]:
+    def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
         """Count a pod's volumes that are its own, and list the others."""
         attachments = attachments_of(self.ctx.problem.cluster)
-        brought = attachments.brought(pod)
-        own = sum(
+        pod_volumes = attachments.brought(pod)
+        n_exclusive = sum(
             count
-            for driver, plugin, count in brought.own
+            for driver, plugin, count in pod_volumes.own
             if driver == self.driver and attachments.counts_on(plugin, self.node)
         )
         shared = [
             v
-            for v in brought.shared
+            for v in pod_volumes.shared
             if v.driver == self.driver and attachments.counts_on(v.plugin, self.node)
         ]
-        return own, shared
+        return n_exclusive, shared
 
-    def _staying(self) -> set[tuple[str, str]]:
+    def _always_attached(self) -> set[tuple[str, str]]:
         """Volumes that stay attached in every plan: of pods that stay, or held by a VolumeAttachment."""
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
-        staying = {
+        attached = {
             (self.driver, handle) for handle in attachments.held.get(self.driver, {}).get(self.node, ())
         }
         for p in problem.fixed_pods:
             if problem.state.node_of[p] == self.node:
-                staying.update(
+                attached.update(
                     v.identity for v in attachments.of(p) if attachments.counts_on(v.plugin, self.node)
                 )
-        return staying
+        return attached
 
     def _attached(
         self, identity: tuple[str, str], users: list[PodClass], victims: list[VictimClass]
@@ -148,9 +148,9 @@ class _Row:
         )
         before = self._unchecked(identity) if users else []
         for cls in users:
-            lands = self.ctx.lands(cls, [self.node])
-            if lands is not None:
-                model.add_bool_or([lands.negated(), literal, *before])
+            is_placed = self.ctx.lands(cls, [self.node])
+            if is_placed is not None:
+                model.add_bool_or([is_placed.negated(), literal, *before])
         for victim in victims:
             model.add_bool_or([literal, self.ctx.all_gone(victim)])
         return literal
@@ -160,17 +160,17 @@ class _Row:
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
         return [
-            lands
+            is_placed
             for cls in self.ctx.classes_on(self.node)
             if not problem.cluster.profile(cls.pod).filters(name)
             and any(volume.identity == identity for volume in attachments.of(cls.pod))
-            and (lands := self.ctx.lands(cls, [self.node])) is not None
+            and (is_placed := self.ctx.lands(cls, [self.node])) is not None
         ]
 
-    def _add(self, terms: Terms, free: int, *, beyond: bool, new: list[PodClass]) -> None:
+    def _add(self, terms: Terms, free: int, *, over_limit: bool, new: list[PodClass]) -> None:
         label = f"{self.driver}[{self.ctx.problem.cluster.node_names[self.node]}]"
         args = (self.ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
-        if not beyond:
+        if not over_limit:
             add_at_most(*args, name=label)
             return
         for cls in {c.index: c for c in new}.values():
@@ -180,48 +180,48 @@ class _Row:
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate classes whose volume others may attach first to all that attach volumes of its driver."""
     attachments = attachments_of(problem.cluster)
-    asking = problem.asking(name, problem.classes)
-    brought = [(c, attachments.of(c.pod)) for c in asking if attachments.of(c.pod)]
-    if not brought:
+    subject = problem.asking(name, problem.classes)
+    pod_volumes = [(c, attachments.of(c.pod)) for c in subject if attachments.of(c.pod)]
+    if not pod_volumes:
         return
-    filtered = frozenset(asking)
-    careless = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
-    for cls, volumes in brought if careless else ():
+    filtered = frozenset(subject)
+    unfiltered_classes = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
+    for cls, volumes in pod_volumes if unfiltered_classes else ():
         shared = {v.identity for v in volumes}
-        before = [c for c in careless if any(v.identity in shared for v in attachments.of(c.pod))]
+        before = [c for c in unfiltered_classes if any(v.identity in shared for v in attachments.of(c.pod))]
         if before:  # its volume may be attached before it comes, without being counted
             yield Relation(cls, before)
-    held = [(v, attachments.of(v.pod)) for v in problem.victims if attachments.of(v.pod)]
-    beyond = {
+    victim_volumes = [(v, attachments.of(v.pod)) for v in problem.victims if attachments.of(v.pod)]
+    over_limit = {
         volume.identity
-        for v, volumes in held
+        for v, volumes in victim_volumes
         for volume in volumes
-        if _is_beyond(problem, v.node, volume.driver)
+        if _is_over_limit(problem, v.node, volume.driver)
     }
     users: dict[frozenset[str], tuple[list[PodClass], list[VictimClass]]] = {}
-    for cls, volumes in brought:
-        drivers = frozenset(v.driver for v in volumes if attachments.is_known(v) or v.identity in beyond)
+    for cls, volumes in pod_volumes:
+        drivers = frozenset(v.driver for v in volumes if attachments.is_known(v) or v.identity in over_limit)
         if not drivers:
             continue
         if drivers not in users:
             users[drivers] = (
-                [c for c, theirs in brought if any(v.driver in drivers for v in theirs)],
-                [v for v, theirs in held if any(t.driver in drivers for t in theirs)],
+                [c for c, other_volumes in pod_volumes if any(v.driver in drivers for v in other_volumes)],
+                [v for v, other_volumes in victim_volumes if any(t.driver in drivers for t in other_volumes)],
             )
         yield Relation(cls, *users[drivers], supporting=True)
 
 
-def _is_beyond(problem: Problem, node: int, driver: str) -> bool:
+def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:
     """Whether a node attaches more of a driver than it may."""
     state = problem.state.volumes
     limit = attachments_of(problem.cluster).limits[driver][node]
     return state is not None and bool(state.counts[driver][node] > limit)
 
 
-def heedless(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class attaches volumes that only other profiles count."""
     uses = uses_of(problem.cluster).of(cls.pod)
     return bool(uses.claims or uses.inline) and unfiltered(problem, name, cls, others)
 
 
-FAMILY = Family(name, applies, encode, order_sensitive=order_sensitive, heedless=heedless)
+FAMILY = Family(name, applies, encode, order_sensitive=order_sensitive, heedless=must_bind_last)

@@ -70,22 +70,22 @@ def encode(ctx: Context) -> None:
     """Add the rows of every group with pending members, and of those that may be evicted whole."""
     for unit in units(ctx.problem.cluster):
         if unit.index in ctx.problem.units:
-            _evicted_whole(ctx, unit)
-    whole: list[tuple[Group, PodClass]] = []
+            _evict_atomically(ctx, unit)
+    atomic_gangs: list[tuple[Group, PodClass]] = []
     for group in groups(ctx.problem.cluster):
         classes = classes_of(ctx.problem, group)
         if not classes:
             continue
         if group.waits is not None:
-            _keep_out(ctx, classes)
+            _forbid_placement(ctx, classes)
             continue
         if group.min_count is not None:
-            _whole(ctx, group, classes)
+            _require_quorum(ctx, group, classes)
             if not group.running and [c.size for c in classes] == [group.min_count]:
-                whole.append((group, classes[0]))
+                atomic_gangs.append((group, classes[0]))
         for key in group.topology_keys:
-            _together(ctx, group, key, classes)
-    _all_or_none(ctx, whole)
+            _keep_in_one_domain(ctx, group, key, classes)
+    _all_or_none(ctx, atomic_gangs)
 
 
 def classes_of(problem: Problem, group: Group) -> list[PodClass]:
@@ -107,13 +107,13 @@ def chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.In
 def _chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
     ids = ctx.problem.cluster.domains(key).ids
     classes = classes_of(ctx.problem, group)
-    reached = sorted({int(d) for c in classes for d in np.unique(ids[c.mask]) if d >= 0})
-    chosen = {d: ctx.model.new_bool_var(f"in[{group.key},{key},{d}]") for d in reached}
+    reachable = sorted({int(d) for c in classes for d in np.unique(ids[c.mask]) if d >= 0})
+    chosen = {d: ctx.model.new_bool_var(f"in[{group.key},{key},{d}]") for d in reachable}
     ctx.model.add_at_most_one(chosen.values())
     return chosen
 
 
-def staying(ctx: Context, group: Group) -> Terms:
+def remaining_members(ctx: Context, group: Group) -> Terms:
     """Count the running members that are not evicted."""
     running = set(group.running)
     victims = [v for v in ctx.problem.victims if v.pod in running]
@@ -121,7 +121,7 @@ def staying(ctx: Context, group: Group) -> Terms:
     return terms.extend(ctx.evicted(victims), -1)
 
 
-def _keep_out(ctx: Context, classes: Sequence[PodClass]) -> None:
+def _forbid_placement(ctx: Context, classes: Sequence[PodClass]) -> None:
     for cls in classes:
         for variable in ctx.placed([cls]).variables:
             ctx.model.add(variable == 0)
@@ -135,30 +135,30 @@ def _starts(ctx: Context, group: Group) -> cp_model.IntVar:
     return literal
 
 
-def _evicted_whole(ctx: Context, unit: Group) -> None:
-    whole = ctx.model.new_bool_var(f"whole[{unit.key}]")
+def _evict_atomically(ctx: Context, unit: Group) -> None:
+    is_evicted = ctx.model.new_bool_var(f"whole[{unit.key}]")
     for v in ctx.problem.units[unit.index]:
-        ctx.model.add(ctx.evictions[v.index] == v.size * whole)
+        ctx.model.add(ctx.evictions[v.index] == v.size * is_evicted)
     for group in leaves_of(unit):
         if classes_of(ctx.problem, group):
-            ctx.model.add_implication(whole, starts(ctx, group).negated())
+            ctx.model.add_implication(is_evicted, starts(ctx, group).negated())
 
 
-def _whole(ctx: Context, group: Group, classes: Sequence[PodClass]) -> None:
-    present = ctx.placed(classes).extend(staying(ctx, group))
+def _require_quorum(ctx: Context, group: Group, classes: Sequence[PodClass]) -> None:
+    present = ctx.placed(classes).extend(remaining_members(ctx, group))
     row = ctx.model.add(present.expression() >= group.quorum * starts(ctx, group))
     row.with_name(f"gang[{group.key}]")
 
 
-def _all_or_none(ctx: Context, whole: Sequence[tuple[Group, PodClass]]) -> None:
+def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -> None:
     """Add implied rows for gangs that have one class each and are placed completely or not at all."""
-    alike: dict[tuple[object, ...], list[tuple[Group, PodClass]]] = {}
-    for group, cls in whole:
+    equivalent: dict[tuple[object, ...], list[tuple[Group, PodClass]]] = {}
+    for group, cls in atomic_gangs:
         ctx.model.add(ctx.placed([cls]).expression() <= cls.size * starts(ctx, group))
         key = (cls.priority, cls.size, cls.request.tobytes(), cls.mask.tobytes(), group.topology_keys[:1])
-        alike.setdefault(key, []).append((group, cls))
-    for found in alike.values():
-        gangs, classes = [group for group, _ in found], [cls for _, cls in found]
+        equivalent.setdefault(key, []).append((group, cls))
+    for entries in equivalent.values():
+        gangs, classes = [group for group, _ in entries], [cls for _, cls in entries]
         if not classes[0].bounded or classes[0].served:
             continue
         _count_gangs(ctx, gangs, classes[0])
@@ -167,52 +167,54 @@ def _all_or_none(ctx: Context, whole: Sequence[tuple[Group, PodClass]]) -> None:
             size = classes[0].size
             number = ctx.model.new_int_var(0, len(gangs), f"gangs[priority={level}]")
             ctx.model.add(ctx.placed(classes).expression() == size * number)
-            _count_beside(ctx, gangs, classes)
+            _count_with_other_pods(ctx, gangs, classes)
 
 
 def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
     """Bound how many equivalent gangs start by their domains' capacity; `cls` is one gang's members."""
     problem, keys = ctx.problem, gangs[0].topology_keys
-    most = problem.most_slots
+    max_pods = problem.most_slots
     for r, amount in enumerate(cls.request.tolist()):
         if amount > 0:
-            most = np.minimum(most, problem.most_free[r] // amount)
-    ids = problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(most), dtype=np.int32)
-    here = cls.mask & (ids >= 0)
+            max_pods = np.minimum(max_pods, problem.most_free[r] // amount)
+    ids = problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(max_pods), dtype=np.int32)
+    eligible = cls.mask & (ids >= 0)
     capacity = np.zeros(int(ids.max(initial=-1)) + 1, dtype=np.int64)
-    np.add.at(capacity, ids[here], np.maximum(most, 0)[here])
+    np.add.at(capacity, ids[eligible], np.maximum(max_pods, 0)[eligible])
     ctx.at_most(_started(ctx, gangs), int((capacity // cls.size).sum()), name=f"gangs[{gangs[0].key}]")
 
 
-def _count_beside(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
+def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
     """Bound like gangs and all others that come to their nodes, in whole pods of the gangs."""
     problem, cls = ctx.problem, members[0]
     nodes = np.flatnonzero(cls.mask).tolist()
-    theirs = {c.index for c in members}
-    others = problem.asking(names.NODE_RESOURCES_FIT, (c for c in problem.classes if c.index not in theirs))
+    member_indices = {c.index for c in members}
+    others = problem.asking(
+        names.NODE_RESOURCES_FIT, (c for c in problem.classes if c.index not in member_indices)
+    )
     for r, amount in enumerate(cls.request.tolist()):
         if amount <= 0:
             continue
-        taken = Terms().extend(_started(ctx, gangs), cls.size)
+        usage = Terms().extend(_started(ctx, gangs), cls.size)
         for c in others:
             if r not in c.served and c.request[r] >= amount:
-                taken.extend(ctx.placed([c], nodes), int(c.request[r]) // amount)
+                usage.extend(ctx.placed([c], nodes), int(c.request[r]) // amount)
         capacity = np.maximum(problem.most_free[r, nodes], 0) // amount
-        ctx.at_most(taken, int(capacity.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
+        ctx.at_most(usage, int(capacity.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
 
 
 def _started(ctx: Context, gangs: Sequence[Group]) -> Terms:
     return Terms([starts(ctx, group) for group in gangs], [1] * len(gangs), [1] * len(gangs))
 
 
-def _together(ctx: Context, group: Group, key: str, classes: Sequence[PodClass]) -> None:
+def _keep_in_one_domain(ctx: Context, group: Group, key: str, classes: Sequence[PodClass]) -> None:
     ids = ctx.problem.cluster.domains(key).ids
     chosen = chosen_domain(ctx, group, key)
-    follow(ctx, group, ids, chosen)
-    stay_inside(ctx, classes, ids, chosen)
+    follow_running_members(ctx, group, ids, chosen)
+    restrict_to_domains(ctx, classes, ids, chosen)
 
 
-def stay_inside(
+def restrict_to_domains(
     ctx: Context,
     classes: Sequence[PodClass],
     ids: npt.NDArray[np.int32],
@@ -231,25 +233,25 @@ def stay_inside(
                 ctx.model.add(variable <= int(cls.limit[node]) * literal)
 
 
-def follow(
+def follow_running_members(
     ctx: Context, group: Group, ids: npt.NDArray[np.int32], chosen: Mapping[int, cp_model.IntVar]
 ) -> None:
     """Restrict newly scheduled members to the domain of the running members that stay."""
     problem = ctx.problem
     running = set(group.running)
-    leaving = {p: v for v in problem.victims for p in v.pods if p in running}
+    victim_of = {p: v for v in problem.victims for p in v.pods if p in running}
     for pod in group.running:
-        here = int(ids[problem.state.node_of[pod]])
+        pod_domain = int(ids[problem.state.node_of[pod]])
         for domain, literal in chosen.items():
-            if domain == here:
+            if domain == pod_domain:
                 continue
-            if pod in leaving:
-                ctx.model.add_implication(literal, ctx.all_gone(leaving[pod]))
+            if pod in victim_of:
+                ctx.model.add_implication(literal, ctx.all_gone(victim_of[pod]))
             else:
                 ctx.model.add(literal == 0)
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie the pending members of each group to its evictable ones, and those that leave together."""
     class_of = {p: v for v in problem.victims for p in v.pods}
     for unit in units(problem.cluster):
@@ -260,4 +262,4 @@ def ties(problem: Problem) -> Iterator[Tie]:
             yield Tie(classes_of(problem, group), [class_of[p] for p in group.running if p in class_of])
 
 
-FAMILY = Family(name, applies, encode, ties=ties)
+FAMILY = Family(name, applies, encode, ties=couplings)

@@ -40,36 +40,36 @@ def encode(ctx: Context) -> None:
     for group in groups(ctx.problem.cluster):
         if group.pending and group.waits is None:
             for key in group.preferred_keys:
-                cost.extend(_beyond(ctx, group, key))
+                cost.extend(_extra_domains(ctx, group, key))
     ctx.goal(tiers.PREFERRED_TOPOLOGY, "min", cost)
 
 
-def _beyond(ctx: Context, group: Group, key: str) -> Terms:
+def _extra_domains(ctx: Context, group: Group, key: str) -> Terms:
     """Count the domains that a group occupies beyond the first."""
     problem = ctx.problem
     ids = problem.cluster.domains(key).ids
     classes = classes_of(problem, group)
     running = set(group.running)
-    leaving = {p: v for v in problem.victims for p in v.pods if p in running}
-    begins = starts(ctx, group)
-    taken = Terms()
+    victim_of = {p: v for v in problem.victims for p in v.pods if p in running}
+    started = starts(ctx, group)
+    occupied = Terms()
     for domain in np.unique(ids).tolist():
         nodes = np.asarray(ids == domain)
-        landing = [lit for c in classes if (lit := ctx.lands(c, nodes)) is not None]
+        placed_literals = [lit for c in classes if (lit := ctx.lands(c, nodes)) is not None]
         members = [i for i in group.running if nodes[problem.state.node_of[i]]]
-        if not landing and not members:
+        if not placed_literals and not members:
             continue
         literal = ctx.model.new_bool_var(f"taken[{group.key},{key},{domain}]")
-        for lands in landing:
-            ctx.model.add_implication(lands, literal)
+        for is_placed in placed_literals:
+            ctx.model.add_implication(is_placed, literal)
         for i in members:
-            gone = [ctx.all_gone(leaving[i])] if i in leaving else []
-            ctx.model.add_bool_or([literal, begins.negated(), *gone])
-        taken.add(literal, 1)
-    most = max(len(taken.variables) - 1, 0)
-    beyond = ctx.model.new_int_var(0, most, f"beyond[{group.key},{key}]")
-    ctx.model.add(beyond >= taken.expression() - 1)
-    return Terms().add(beyond, most)
+            evicted = [ctx.all_gone(victim_of[i])] if i in victim_of else []
+            ctx.model.add_bool_or([literal, started.negated(), *evicted])
+        occupied.add(literal, 1)
+    upper = max(len(occupied.variables) - 1, 0)
+    extra = ctx.model.new_int_var(0, upper, f"beyond[{group.key},{key}]")
+    ctx.model.add(extra >= occupied.expression() - 1)
+    return Terms().add(extra, upper)
 
 
 FAMILY = Family(name, applies, encode)

@@ -121,10 +121,10 @@ class VictimClass:
 
 def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]]:
     """Group victim classes by their node."""
-    found: dict[int, list[VictimClass]] = {}
+    grouped: dict[int, list[VictimClass]] = {}
     for v in victims:
-        found.setdefault(v.node, []).append(v)
-    return {node: tuple(each) for node, each in found.items()}
+        grouped.setdefault(v.node, []).append(v)
+    return {node: tuple(on_node) for node, on_node in grouped.items()}
 
 
 @dataclass(frozen=True, eq=False)
@@ -163,12 +163,21 @@ class Problem:
 
     def restricted(self, classes: Iterable[PodClass], victims: Iterable[VictimClass]) -> Problem:
         """Return the problem of some classes, in which only some victims may leave."""
-        kept = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
-        leaving = tuple(replace(v, index=k) for k, v in enumerate(victims))
-        needed = self.devices is not None and any(self.devices.index.needs_devices(c.pod) for c in kept)
+        new_classes = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
+        new_victims = tuple(replace(v, index=k) for k, v in enumerate(victims))
+        needed = self.devices is not None and any(
+            self.devices.index.needs_devices(c.pod) for c in new_classes
+        )
         devices = self.devices if needed else None
-        on = by_node(leaving)
-        return replace(self, classes=kept, victims=leaving, victims_on=on, devices=devices, partial=True)
+        victims_on = by_node(new_victims)
+        return replace(
+            self,
+            classes=new_classes,
+            victims=new_victims,
+            victims_on=victims_on,
+            devices=devices,
+            partial=True,
+        )
 
     def belongs_to(self, priority: int, guard: int | None = None) -> int | None:
         """Return the level at which a victim counts, given its guard if it violates; or None."""
@@ -177,11 +186,11 @@ class Problem:
     @cached_property
     def units(self) -> dict[int, tuple[VictimClass, ...]]:
         """Group that may be evicted whole -> its classes of victims, which leave together."""
-        found: dict[int, list[VictimClass]] = {}
+        by_unit: dict[int, list[VictimClass]] = {}
         for v in self.victims:
             if v.unit is not None:
-                found.setdefault(v.unit, []).append(v)
-        return {unit: tuple(victims) for unit, victims in found.items()}
+                by_unit.setdefault(v.unit, []).append(v)
+        return {unit: tuple(victims) for unit, victims in by_unit.items()}
 
     def asking(self, plugin: str, classes: Iterable[PodClass]) -> list[PodClass]:
         """Return the classes whose profile filters with a plugin."""
@@ -234,16 +243,16 @@ class Problem:
 
     def by_labels(self, matches: Callable[[int], bool]) -> Callable[[int], bool]:
         """Memoise a relation that depends only on a pod's namespace and labels."""
-        verdict: dict[int, bool] = {}
+        verdicts: dict[int, bool] = {}
         pods = self.cluster.pods
 
-        def ask(i: int) -> bool:
+        def cached_match(i: int) -> bool:
             label_class = pods[i].label_cls
-            if label_class not in verdict:
-                verdict[label_class] = matches(i)
-            return verdict[label_class]
+            if label_class not in verdicts:
+                verdicts[label_class] = matches(i)
+            return verdicts[label_class]
 
-        return ask
+        return cached_match
 
     def select(
         self,
@@ -261,15 +270,17 @@ class Problem:
         """
         groups = self._by_label_class
         labels = groups if among is None else self.cluster.units.select(namespaces, among)
-        found = [groups[k] for k in labels if k in groups and ask(groups[k].pod)]
-        fixed = [n for g in found for n in (*g.staying_at, *(g.terminating_at if terminating else ()))]
-        victims = sorted((v for group in found for v in group.victims), key=lambda v: v.index)
+        selected = [groups[k] for k in labels if k in groups and ask(groups[k].pod)]
+        fixed = [
+            n for g in selected for n in (*g.running_nodes, *(g.terminating_nodes if terminating else ()))
+        ]
+        victims = sorted((v for group in selected for v in group.victims), key=lambda v: v.index)
         checkpoint(4 + len(labels) // 8)
         return Matching(
             fixed_nodes=np.array(fixed, dtype=np.int64),
             n_nodes=self.cluster.n_nodes,
             victims=tuple(v for v in victims if terminating or not v.free),
-            classes=tuple(sorted((c for group in found for c in group.classes), key=lambda c: c.index)),
+            classes=tuple(sorted((c for group in selected for c in group.classes), key=lambda c: c.index)),
         )
 
     @cached_property
@@ -285,7 +296,7 @@ class Problem:
 
         for p in self.fixed_pods:
             group = group_of(p)
-            (group.terminating_at if pods[p].terminating else group.staying_at).append(int(node_of[p]))
+            (group.terminating_nodes if pods[p].terminating else group.running_nodes).append(int(node_of[p]))
         for v in self.victims:
             group_of(v.pod).victims.append(v)
         for c in self.classes:
@@ -298,8 +309,8 @@ class _LabelGroup:
     """Pods of one namespace with equal labels: the nodes of fixed ones, victim classes, pending classes."""
 
     pod: int
-    staying_at: list[int] = field(default_factory=list)
-    terminating_at: list[int] = field(default_factory=list)
+    running_nodes: list[int] = field(default_factory=list)
+    terminating_nodes: list[int] = field(default_factory=list)
     victims: list[VictimClass] = field(default_factory=list)
     classes: list[PodClass] = field(default_factory=list)
 

@@ -72,26 +72,28 @@ def _usage(ctx: Context, node: QuotaNode) -> Terms:
     for victim, amount in node.released:
         terms.extend(ctx.evicted([victim]), -amount)
     for child in node.children:
-        terms.extend(_lent(ctx, child) if child.quota.retained else _usage(ctx, child))
+        terms.extend(_parent_usage(ctx, child) if child.quota.retained else _usage(ctx, child))
     return terms
 
 
-def _lent(ctx: Context, node: QuotaNode) -> Terms:
-    def make() -> Terms:
-        usage, lent = _usage(ctx, node), Terms()
+def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
+    def build() -> Terms:
+        usage, parent_usage = _usage(ctx, node), Terms()
         if not usage.variables:
-            lent.constant = node.lent
-            return lent
+            parent_usage.constant = node.lent
+            return parent_usage
         unit = gcd(usage.constant - node.quota.retained, *usage.coefficients)
         highest = usage.high - node.quota.retained
         while unit <= highest:
             upper = min(highest // unit, _DIGIT - 1)
-            lent.add(ctx.model.new_int_var(0, upper, f"borrowed[{node.quota.name},{unit}]"), upper, unit)
+            parent_usage.add(
+                ctx.model.new_int_var(0, upper, f"borrowed[{node.quota.name},{unit}]"), upper, unit
+            )
             unit *= _DIGIT
-        _at_most(ctx, node, usage.extend(lent, -1), node.quota.retained)
-        return lent
+        _at_most(ctx, node, usage.extend(parent_usage, -1), node.quota.retained)
+        return parent_usage
 
-    return ctx.memo(("borrowed", node), make)
+    return ctx.memo(("borrowed", node), build)
 
 
 def _within_or_unreached(ctx: Context, node: QuotaNode, limit: int, when: cp_model.IntVar | None) -> None:
@@ -135,7 +137,7 @@ def _without_victims(problem: Problem) -> QuotaUsage:
     return usage
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie the classes and victims below each quota that can bind."""
     for node in binding_quotas(problem):
         below = list(node.subtree())
@@ -145,4 +147,4 @@ def ties(problem: Problem) -> Iterator[Tie]:
         )
 
 
-FAMILY = Family(name, applies, encode, limit=limit, ties=ties)
+FAMILY = Family(name, applies, encode, limit=limit, ties=couplings)

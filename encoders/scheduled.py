@@ -27,21 +27,21 @@ def applies(problem: Problem) -> bool:
 
 
 def encode(ctx: Context) -> None:
-    """Register the tiers `kept`, `asked` and `scheduled[priority=p]`."""
+    """Register the tiers `protected`, `asked` and `scheduled[priority=p]`."""
     if ctx.problem.cluster.kept:
-        kept = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.kept]
-        ctx.goal(tiers.KEPT, "max", ctx.placed(kept), most=sum(c.size for c in kept))
+        protected = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.kept]
+        ctx.goal(tiers.KEPT, "max", ctx.placed(protected), most=sum(c.size for c in protected))
     if ctx.problem.cluster.asked:
-        _asked(ctx)
+        _add_asked_tier(ctx)
     for level in ctx.problem.levels:
         classes = [c for c in ctx.problem.classes if c.priority == level]
-        most = sum(c.placeable for c in classes)
+        upper = sum(c.placeable for c in classes)
         if ctx.problem.cluster.snapshot.weight_by:
-            _weight(ctx, tiers.weight(level), classes)
-        ctx.goal(tiers.scheduled(level), "max", ctx.placed(classes), most=most)
+            _add_weight_tier(ctx, tiers.weight(level), classes)
+        ctx.goal(tiers.scheduled(level), "max", ctx.placed(classes), most=upper)
 
 
-def _weight(ctx: Context, tier: str, classes: list[PodClass]) -> None:
+def _add_weight_tier(ctx: Context, tier: str, classes: list[PodClass]) -> None:
     cluster, terms = ctx.problem.cluster, Terms()
     weights = weights_of(cluster)
     for cls in classes:
@@ -57,13 +57,13 @@ def _weight(ctx: Context, tier: str, classes: list[PodClass]) -> None:
     ctx.goal(tier, "max", terms, most=placed_weight(cluster, cluster.pending)[tier])
 
 
-def _asked(ctx: Context) -> None:
+def _add_asked_tier(ctx: Context) -> None:
     classes = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.asked]
     placed = ctx.placed(classes)
     if sum(c.size for c in classes) > 1:
-        some = ctx.model.new_bool_var(tiers.ASKED)
-        ctx.model.add(placed.expression() >= some)
-        placed = Terms([some], [1], [1])
+        any_placed = ctx.model.new_bool_var(tiers.ASKED)
+        ctx.model.add(placed.expression() >= any_placed)
+        placed = Terms([any_placed], [1], [1])
     ctx.goal(tiers.ASKED, "max", placed, most=1)
 
 

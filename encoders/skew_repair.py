@@ -55,7 +55,7 @@ def skews_of(problem: Problem) -> list[Skew]:
     """Return the distinct constraints of the running pods that have a domain."""
 
     def build() -> list[Skew]:
-        cluster, result = problem.cluster, []
+        cluster, skews = problem.cluster, []
         for pod, constraint in checked(running_constraints(cluster)):
             ids = cluster.domains(constraint.topology_key).ids
             if not (counted := eligible_nodes(cluster, pod, constraint) & (ids >= 0)).any():
@@ -68,13 +68,13 @@ def skews_of(problem: Problem) -> list[Skew]:
                 among=constraint.selector,
                 namespaces=frozenset((constraint.namespace,)),
             )
-            homes = [v.node for v in matching.victims for _ in v.pods]
+            victim_nodes = [v.node for v in matching.victims for _ in v.pods]
             fixed, movable = (
                 np.bincount(domain_of[nodes] + 1, minlength=domain_of.max() + 2)[1:]
-                for nodes in (matching.fixed_nodes, homes)
+                for nodes in (matching.fixed_nodes, victim_nodes)
             )
-            result.append(Skew(constraint, domain_of, matching, fixed, fixed + movable))
-        return result
+            skews.append(Skew(constraint, domain_of, matching, fixed, fixed + movable))
+        return skews
 
     return problem.memo("skews", build)
 
@@ -91,11 +91,11 @@ def encode(ctx: Context) -> None:
                 counts[domain].extend(ctx.evicted([v]), -1)
         pods = int(skew.running.sum()) + sum(cls.size for cls in skew.matching.classes)
         highest = 0 if skew.counts_from_zero else pods // len(counts)
-        lowest = ctx.model.new_int_var(0, highest, f"skew[{number}]/lowest")
+        min_count = ctx.model.new_int_var(0, highest, f"skew[{number}]/lowest")
         for domain, count in enumerate(counts):
-            ctx.model.add(lowest <= count.expression())
+            ctx.model.add(min_count <= count.expression())
             if (upper := count.high - skew.constraint.max_skew) > 0:
                 excess = ctx.model.new_int_var(0, upper, f"skew[{number}]/{domain}")
-                ctx.model.add(excess + lowest + skew.constraint.max_skew >= count.expression())
+                ctx.model.add(excess + min_count + skew.constraint.max_skew >= count.expression())
                 total.add(excess, upper)
     ctx.goal(tiers.SKEW, "min", total)

@@ -58,7 +58,7 @@ name = names.POD_TOPOLOGY_SPREAD
 class SpreadGroup:
     """Carriers K of one constraint, with its domains and the pods that count for it.
 
-    The first `certain` domains exist regardless of purchases.
+    The first `n_existing` domains exist regardless of purchases.
     """
 
     constraint: SpreadConstraint
@@ -67,7 +67,7 @@ class SpreadGroup:
     domain_of: npt.NDArray[np.int32]
     eligible: Bools
     domains: tuple[int, ...]
-    certain: int
+    n_existing: int
     matching: Matching
 
     @property
@@ -78,19 +78,19 @@ class SpreadGroup:
     @property
     def may_count_from_zero(self) -> bool:
         """Whether there are fewer domains than minDomains if none is bought."""
-        return self.certain < self.constraint.min_domains
+        return self.n_existing < self.constraint.min_domains
 
     def covers(self, other: SpreadGroup) -> bool:
         """Whether carriers of the other constraint are also subject to this one's limit."""
-        ours, theirs = self.constraint, other.constraint
+        constraint, other_constraint = self.constraint, other.constraint
         return (
-            (theirs.namespace, theirs.topology_key, theirs.selector)
-            == (ours.namespace, ours.topology_key, ours.selector)
-            and theirs.max_skew <= ours.max_skew
+            (other_constraint.namespace, other_constraint.topology_key, other_constraint.selector)
+            == (constraint.namespace, constraint.topology_key, constraint.selector)
+            and other_constraint.max_skew <= constraint.max_skew
             and (
                 other.counts_from_zero
                 or not self.may_count_from_zero
-                or theirs.min_domains >= ours.min_domains
+                or other_constraint.min_domains >= constraint.min_domains
             )
             and np.array_equal(other.eligible, self.eligible)
         )
@@ -99,9 +99,9 @@ class SpreadGroup:
         """Nodes of a domain that take part in the count."""
         return self._members.get(domain, ())
 
-    def bystanders(self, domain: int) -> Sequence[int]:
+    def excluded_nodes(self, domain: int) -> Sequence[int]:
         """Nodes of a domain that take no part in the count."""
-        return self._bystanders.get(domain, ())
+        return self._excluded_nodes.get(domain, ())
 
     def carriers_in(self, ctx: Context, domain: int, others: Sequence[SpreadGroup] = ()) -> Terms:
         """New carriers that count for the selector, on the counting nodes of a domain; others' as well."""
@@ -112,13 +112,13 @@ class SpreadGroup:
         """All new matching pods on the counting nodes of a domain."""
         return ctx.placed(self.matching.classes, self.members(domain))
 
-    def running_in(self, ctx: Context, domain: int, *, left: bool) -> Terms:
-        """Running matching pods of a domain, without those that leave if `left`."""
+    def running_in(self, ctx: Context, domain: int, *, after_evictions: bool) -> Terms:
+        """Running matching pods of a domain, without those that leave if `after_evictions`."""
         victims = self._victims.get(domain, ())
         terms = Terms(constant=self._fixed.get(domain, 0) + sum(v.size for v in victims))
-        return terms.extend(ctx.evicted(victims), -1) if left else terms
+        return terms.extend(ctx.evicted(victims), -1) if after_evictions else terms
 
-    def highest_minimum(self, totals: Sequence[Terms], fewest: int | None = None) -> int:
+    def min_count_bound(self, totals: Sequence[Terms], n_existing: int | None = None) -> int:
         """Bound the minimum over domains: by the least that one can reach, and by the pods there are for all.
 
         Parameters
@@ -126,12 +126,12 @@ class SpreadGroup:
         totals : sequence of Terms
             The count in each domain: a constant plus a bounded number of newly scheduled pods. Domains that
             exist regardless of purchases come first.
-        fewest : int, optional
+        n_existing : int, optional
             How many these are; all by default.
         """
-        fewest = len(totals) if fewest is None else fewest
-        shared = sum(t.constant for t in totals) + sum(c.size for c in self.matching.classes)
-        return max(0, min((shared // max(1, fewest), *(t.high for t in totals[:fewest]))))
+        n_existing = len(totals) if n_existing is None else n_existing
+        n_pods = sum(t.constant for t in totals) + sum(c.size for c in self.matching.classes)
+        return max(0, min((n_pods // max(1, n_existing), *(t.high for t in totals[:n_existing]))))
 
     @cached_property
     def counted_carriers(self) -> list[PodClass]:
@@ -143,66 +143,66 @@ class SpreadGroup:
         return _by_domain(self.domain_of, self.eligible)
 
     @cached_property
-    def _bystanders(self) -> dict[int, list[int]]:
+    def _excluded_nodes(self) -> dict[int, list[int]]:
         return _by_domain(self.domain_of, ~self.eligible)
 
     @cached_property
     def _victims(self) -> dict[int, list[VictimClass]]:
-        found: dict[int, list[VictimClass]] = {}
+        by_domain: dict[int, list[VictimClass]] = {}
         for v in self.matching.victims:
             if self.eligible[v.node]:
-                found.setdefault(int(self.domain_of[v.node]), []).append(v)
-        return found
+                by_domain.setdefault(int(self.domain_of[v.node]), []).append(v)
+        return by_domain
 
     @cached_property
     def _fixed(self) -> dict[int, int]:
         fixed = self.matching.fixed
-        where = np.flatnonzero(self.eligible & (fixed > 0) & (self.domain_of >= 0))
-        return dict(enumerate(np.bincount(self.domain_of[where], fixed[where]).astype(int).tolist()))
+        nodes = np.flatnonzero(self.eligible & (fixed > 0) & (self.domain_of >= 0))
+        return dict(enumerate(np.bincount(self.domain_of[nodes], fixed[nodes]).astype(int).tolist()))
 
 
 def _by_domain(domain_of: npt.NDArray[np.int32], nodes: Bools) -> dict[int, list[int]]:
     """Group nodes by domain, omitting those without one."""
-    found: dict[int, list[int]] = {}
+    grouped: dict[int, list[int]] = {}
     chosen = np.flatnonzero(nodes & (domain_of >= 0))
     for node, domain in zip(chosen.tolist(), domain_of[chosen].tolist(), strict=True):
-        found.setdefault(domain, []).append(node)
-    return found
+        grouped.setdefault(domain, []).append(node)
+    return grouped
 
 
 def spread_groups(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> tuple[SpreadGroup, ...]:
     """Classes gathered by the constraint that they carry; found once for each problem."""
-    return problem.memo(("spread groups", constraints_of), lambda: _gather(problem, constraints_of))
+    return problem.memo(("spread groups", constraints_of), lambda: _build_groups(problem, constraints_of))
 
 
-def _gather(
+def _build_groups(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> tuple[SpreadGroup, ...]:
     cluster = problem.cluster
-    found: dict[tuple[object, ...], tuple[SpreadConstraint, Bools, list[PodClass], set[int]]] = {}
+    by_key: dict[tuple[object, ...], tuple[SpreadConstraint, Bools, list[PodClass], set[int]]] = {}
     for cls in problem.classes:
         for constraint in constraints_of(cluster, cls.pod):
             eligible = eligible_nodes(cluster, cls.pod, constraint)
             key = group_key(cluster, cls.pod, constraint)
-            _, _, carriers, counting = found.setdefault(key, (constraint, eligible, [], set()))
+            _, _, carriers, counting = by_key.setdefault(key, (constraint, eligible, [], set()))
             if not carriers or carriers[-1] is not cls:
                 carriers.append(cls)
             # an empty selector matches the pod at its own step and is never counted afterwards
             if spread_matches(cluster, constraint, cls.pod, cls.pod):
                 counting.add(cls.index)
     groups = []
-    certain = np.ones(cluster.n_nodes, dtype=np.bool_)
-    certain[list(problem.optional)] = False
+    exists = np.ones(cluster.n_nodes, dtype=np.bool_)
+    exists[list(problem.optional)] = False
     domains: dict[tuple[object, ...], tuple[tuple[int, ...], int]] = {}
-    for constraint, eligible, carriers, counting in found.values():
+    for constraint, eligible, carriers, counting in by_key.values():
         domain_of = cluster.domains(constraint.topology_key).ids
         scope = constraint.topology_key, id(eligible)  # equal masks are one object
         if scope not in domains:
-            there = np.unique(domain_of[eligible & (domain_of >= 0) & certain])
-            others = np.setdiff1d(domain_of[eligible & (domain_of >= 0)], there)
-            domains[scope] = (*there.tolist(), *others.tolist()), len(there)
+            existing = np.unique(domain_of[eligible & (domain_of >= 0) & exists])
+            purchasable = np.setdiff1d(domain_of[eligible & (domain_of >= 0)], existing)
+            domains[scope] = (*existing.tolist(), *purchasable.tolist()), len(existing)
         groups.append(
             SpreadGroup(
                 constraint=constraint,
@@ -211,7 +211,7 @@ def _gather(
                 domain_of=domain_of,
                 eligible=eligible,
                 domains=domains[scope][0],
-                certain=domains[scope][1],
+                n_existing=domains[scope][1],
                 matching=_counted(problem, constraint, carriers[0].pod, terminating=False),
             )
         )
@@ -249,68 +249,71 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
     for group in groups:
         by_selector.setdefault((group.constraint.namespace, group.constraint.selector), []).append(group)
     for number, group in enumerate(groups):
-        rivals = by_selector[group.constraint.namespace, group.constraint.selector]
-        stricter = [other for other in rivals if other is not group and group.covers(other)]
+        same_selector = by_selector[group.constraint.namespace, group.constraint.selector]
+        stricter = [other for other in same_selector if other is not group and group.covers(other)]
         label = f"{problem.cluster.pods[group.carriers[0].pod].key}/{group.constraint.topology_key}/{number}"
-        lost = np.flatnonzero(group.domain_of < 0).tolist()
-        for variable in ctx.placed(group.carriers, lost).variables:
+        unlabelled = np.flatnonzero(group.domain_of < 0).tolist()
+        for variable in ctx.placed(group.carriers, unlabelled).variables:
             ctx.model.add(variable == 0)
-        lowest = Terms() if group.counts_from_zero else _lowest(ctx, group, label)
-        reached = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
-        for domain in sorted(reached):
+        min_count = Terms() if group.counts_from_zero else _add_min_count(ctx, group, label)
+        reachable = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
+        for domain in sorted(reachable):
             counted = group.carriers_in(ctx, domain, stricter)
-            _skew_rows(ctx, group, domain, counted, lowest, f"skew[{label}/{domain}]")
+            _skew_rows(ctx, group, domain, counted, min_count, f"skew[{label}/{domain}]")
 
 
-def _lowest(ctx: Context, group: SpreadGroup, label: str) -> Terms:
+def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     """Add the minimum over the existing domains."""
-    totals = [group.running_in(ctx, d, left=False).extend(group.matches_in(ctx, d)) for d in group.domains]
-    upper = group.highest_minimum(totals, group.certain)
-    lowest = Terms()
+    totals = [
+        group.running_in(ctx, d, after_evictions=False).extend(group.matches_in(ctx, d))
+        for d in group.domains
+    ]
+    upper = group.min_count_bound(totals, group.n_existing)
+    min_count = Terms()
     if not upper:
-        return lowest
-    lowest.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper)
-    there = [ctx.any_bought(group.members(d)) for d in group.domains[group.certain :]]
-    for total, bought in zip(totals, (*(None,) * group.certain, *there), strict=True):
+        return min_count
+    min_count.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper)
+    purchases = [ctx.any_bought(group.members(d)) for d in group.domains[group.n_existing :]]
+    for total, is_bought in zip(totals, (*(None,) * group.n_existing, *purchases), strict=True):
         if total.low < upper:
-            ctx.at_most(Terms().extend(lowest).extend(total, -1), 0, when=bought)
+            ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
     if group.may_count_from_zero:
         enough = ctx.model.new_bool_var(f"enough[{label}]")
-        ctx.at_most(Terms().extend(lowest).add(enough, 1, -upper), 0)
-        missing = Terms(constant=group.constraint.min_domains - group.certain)
-        for bought in there:
-            assert bought is not None
-            missing.add(bought, 1, -1)
+        ctx.at_most(Terms().extend(min_count).add(enough, 1, -upper), 0)
+        missing = Terms(constant=group.constraint.min_domains - group.n_existing)
+        for is_bought in purchases:
+            assert is_bought is not None
+            missing.add(is_bought, 1, -1)
         ctx.at_most(missing, 0, when=enough)
-    return lowest
+    return min_count
 
 
 def _skew_rows(
-    ctx: Context, group: SpreadGroup, domain: int, carriers: Terms, lowest: Terms, label: str
+    ctx: Context, group: SpreadGroup, domain: int, carriers: Terms, min_count: Terms, label: str
 ) -> None:
     limit = group.constraint.max_skew
-    running = group.running_in(ctx, domain, left=True)
-    skew = Terms().extend(running).extend(lowest, -1)
+    running = group.running_in(ctx, domain, after_evictions=True)
+    skew = Terms().extend(running).extend(min_count, -1)
     counted = Terms().extend(skew).extend(carriers)
     inside = group.members(domain)
-    outside = group.bystanders(domain)
+    outside = group.excluded_nodes(domain)
     # If the running pods are within the limit, the row holds automatically while no carrier is placed.
     always = running.high <= limit
     if always:
         ctx.at_most(counted, limit, name=label)
     for cls in group.carriers:
         if not always and counted.high > limit:
-            lands = ctx.lands(cls, inside)
-            if lands is not None:
-                ctx.at_most(counted, limit, when=lands, name=label)
-        own = int(cls.index in group.counting)
-        if outside and skew.high + own > limit:
-            lands = ctx.lands(cls, outside)
-            if lands is not None:
-                ctx.at_most(skew, limit - own, when=lands)
+            is_placed = ctx.lands(cls, inside)
+            if is_placed is not None:
+                ctx.at_most(counted, limit, when=is_placed, name=label)
+        self_match = int(cls.index in group.counting)
+        if outside and skew.high + self_match > limit:
+            is_placed = ctx.lands(cls, outside)
+            if is_placed is not None:
+                ctx.at_most(skew, limit - self_match, when=is_placed)
 
 
-def ties_of(
+def couplings_of(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> Iterator[Tie]:
     """Tie the carriers of each constraint to the classes and victims that it counts."""
@@ -318,9 +321,9 @@ def ties_of(
         yield Tie([*group.carriers, *group.matching.classes], group.matching.victims)
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie the classes and victims of hard constraints."""
-    return ties_of(problem, hard_constraints)
+    return couplings_of(problem, hard_constraints)
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
@@ -331,4 +334,4 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
             yield Relation(cls, counted.classes, counted.victims)
 
 
-FAMILY = Family(name, applies, encode, ties=ties, order_sensitive=order_sensitive)
+FAMILY = Family(name, applies, encode, ties=couplings, order_sensitive=order_sensitive)

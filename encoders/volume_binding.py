@@ -52,10 +52,10 @@ def applies(problem: Problem) -> bool:
 
 def open_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
     """Return the claims of one member that take a volume or a node to have one made for."""
-    return looking(problem, cls) if problem.cluster.profile(cls.pod).binds_volumes else []
+    return unbound_claims(problem, cls) if problem.cluster.profile(cls.pod).binds_volumes else []
 
 
-def looking(problem: Problem, cls: PodClass) -> list[Unbound]:
+def unbound_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
     """Return the claims of one member for which the filter looks for a volume, taken or not."""
     claims = claims_of(problem.cluster).of(cls.pod)
     if claims is None or claims.refusal or not problem.cluster.profile(cls.pod).filters(name):
@@ -66,113 +66,130 @@ def looking(problem: Problem, cls: PodClass) -> list[Unbound]:
 def encode(ctx: Context) -> None:
     """Add the flow of volumes to claims."""
     problem = ctx.problem
-    own: dict[int, Counter[Wish]] = {}
-    shared: dict[str, _Shared] = {}
+    private: dict[int, Counter[Wish]] = {}
+    shared: dict[str, _SharedClaim] = {}
     for cls in problem.classes:
         for claim in open_claims(problem, cls):
             if claim.shared:
-                shared.setdefault(claim.key, _Shared(claim, [])).users.append(cls)
+                shared.setdefault(claim.key, _SharedClaim(claim, [])).users.append(cls)
             else:
-                own.setdefault(cls.index, Counter())[claim.wish] += 1
-    wishes = [wish for counter in own.values() for wish in counter]
-    cells = _Cells(ctx, dict.fromkeys([*wishes, *(item.claim.wish for item in shared.values())]))
-    for wish in dict.fromkeys(wishes):
+                private.setdefault(cls.index, Counter())[claim.wish] += 1
+    all_requirements = [requirements for counter in private.values() for requirements in counter]
+    cells = _VolumeCells(
+        ctx, dict.fromkeys([*all_requirements, *(item.claim.wish for item in shared.values())])
+    )
+    for requirements in dict.fromkeys(all_requirements):
         cells.serve(
-            wish, [(problem.classes[c], counter[wish]) for c, counter in own.items() if wish in counter]
+            requirements,
+            [
+                (problem.classes[c], counter[requirements])
+                for c, counter in private.items()
+                if requirements in counter
+            ],
         )
     for item in shared.values():
         cells.share(item)
-    cells.close()
+    cells.limit_usage()
 
 
 @dataclass(frozen=True)
-class _Shared:
+class _SharedClaim:
     """A claim that several pods use, with the classes that do."""
 
     claim: Unbound
     users: list[PodClass]
 
 
-class _Cells:
+class _VolumeCells:
     """Volumes grouped by the nodes that reach them and the claims they match, with each cell's usage."""
 
-    def __init__(self, ctx: Context, wishes: dict[Wish, None]) -> None:
+    def __init__(self, ctx: Context, all_requirements: dict[Wish, None]) -> None:
         self._ctx = ctx
-        self._offers = offers_of(ctx.problem.cluster)
-        suits: dict[int, tuple[int, list[Wish]]] = {}
-        for wish in wishes:
-            for g, volumes in self._offers.groups(wish).items():
+        self._volumes = offers_of(ctx.problem.cluster)
+        compatible: dict[int, tuple[int, list[Wish]]] = {}
+        for requirements in all_requirements:
+            for g, volumes in self._volumes.groups(requirements).items():
                 for v in volumes:
-                    suits.setdefault(v, (g, []))[1].append(wish)
-        sizes = Counter((g, tuple(found)) for g, found in suits.values())
+                    compatible.setdefault(v, (g, []))[1].append(requirements)
+        sizes = Counter((g, tuple(matched)) for g, matched in compatible.values())
         self._groups = [g for g, _ in sizes]
         self._sizes = list(sizes.values())
-        self._suiting: dict[Wish, list[int]] = {wish: [] for wish in wishes}
-        for q, (_, found) in enumerate(sizes):
-            for wish in found:
-                self._suiting[wish].append(q)
-        self._taken = [Terms() for _ in sizes]
+        self._compatible_cells: dict[Wish, list[int]] = {
+            requirements: [] for requirements in all_requirements
+        }
+        for q, (_, matched) in enumerate(sizes):
+            for requirements in matched:
+                self._compatible_cells[requirements].append(q)
+        self._usage = [Terms() for _ in sizes]
 
-    def serve(self, wish: Wish, classes: list[tuple[PodClass, int]]) -> None:
+    def serve(self, requirements: Wish, classes: list[tuple[PodClass, int]]) -> None:
         """Require existing volumes for the pods' claims on nodes where none can be provisioned."""
         ctx = self._ctx
-        made = provisioning(ctx.problem.cluster, wish) == 0
-        needing = [(cls, n, many) for cls, many in classes for n in np.flatnonzero(cls.mask & ~made).tolist()]
+        provisionable = provisioning(ctx.problem.cluster, requirements) == 0
+        needing = [
+            (cls, n, n_claims)
+            for cls, n_claims in classes
+            for n in np.flatnonzero(cls.mask & ~provisionable).tolist()
+        ]
         regions: dict[tuple[int, ...], Terms] = {}
-        for cls, node, many in needing:
-            cells = tuple(q for q in self._suiting[wish] if self._offers.masks[self._groups[q]][node])
-            regions.setdefault(cells, Terms()).extend(ctx.placed([cls], [node]), many)
+        for cls, node, n_claims in needing:
+            cells = tuple(
+                q for q in self._compatible_cells[requirements] if self._volumes.masks[self._groups[q]][node]
+            )
+            regions.setdefault(cells, Terms()).extend(ctx.placed([cls], [node]), n_claims)
         for number, (cells, demand) in enumerate(regions.items()):
             supply = Terms()
             for q in cells:
-                most = min(self._sizes[q], demand.high)
-                flow = ctx.model.new_int_var(0, most, f"volumes[{wish.storage_class},{q},{number}]")
-                supply.add(flow, most)
-                self._taken[q].add(flow, most)
+                upper = min(self._sizes[q], demand.high)
+                flow = ctx.model.new_int_var(0, upper, f"volumes[{requirements.storage_class},{q},{number}]")
+                supply.add(flow, upper)
+                self._usage[q].add(flow, upper)
             ctx.model.add(demand.expression() <= supply.expression())
 
-    def share(self, item: _Shared) -> None:
+    def share(self, item: _SharedClaim) -> None:
         """Require one volume for each claim of several pods."""
         ctx, claim = self._ctx, item.claim
-        made = provisioning(ctx.problem.cluster, claim.wish) == 0
+        provisionable = provisioning(ctx.problem.cluster, claim.wish) == 0
         chosen: dict[int, cp_model.IntVar] = {}
-        for q in self._suiting[claim.wish]:
+        for q in self._compatible_cells[claim.wish]:
             chosen[q] = ctx.model.new_bool_var(f"volume[{claim.key},{q}]")
-            self._taken[q].add(chosen[q], 1)
-        pins: dict[int, cp_model.IntVar] = {}
+            self._usage[q].add(chosen[q], 1)
+        provisioned_on: dict[int, cp_model.IntVar] = {}
         for cls in {c.index: c for c in item.users}.values():
             for node in np.flatnonzero(cls.mask).tolist():
-                if made[node] and node not in pins:
-                    pins[node] = ctx.model.new_bool_var(f"made[{claim.key},{node}]")
-                lands = ctx.lands(cls, [node])
-                if lands is not None:
-                    ctx.model.add_bool_or([lands.negated(), *self._within(chosen, pins, node)])
-        ctx.model.add_at_most_one([*chosen.values(), *pins.values()])
+                if provisionable[node] and node not in provisioned_on:
+                    provisioned_on[node] = ctx.model.new_bool_var(f"made[{claim.key},{node}]")
+                is_placed = ctx.lands(cls, [node])
+                if is_placed is not None:
+                    ctx.model.add_bool_or(
+                        [is_placed.negated(), *self._accessible(chosen, provisioned_on, node)]
+                    )
+        ctx.model.add_at_most_one([*chosen.values(), *provisioned_on.values()])
 
-    def _within(
-        self, chosen: dict[int, cp_model.IntVar], pins: dict[int, cp_model.IntVar], node: int
+    def _accessible(
+        self, chosen: dict[int, cp_model.IntVar], provisioned_on: dict[int, cp_model.IntVar], node: int
     ) -> Iterator[cp_model.IntVar]:
         for q, literal in chosen.items():
-            if self._offers.masks[self._groups[q]][node]:
+            if self._volumes.masks[self._groups[q]][node]:
                 yield literal
-        if node in pins:
-            yield pins[node]
+        if node in provisioned_on:
+            yield provisioned_on[node]
 
-    def close(self) -> None:
+    def limit_usage(self) -> None:
         """Use no volume twice."""
-        for q, taken in enumerate(self._taken):
-            if taken.high > self._sizes[q]:
-                self._ctx.model.add(taken.expression() <= self._sizes[q]).with_name(f"volumes[{q}]")
+        for q, usage in enumerate(self._usage):
+            if usage.high > self._sizes[q]:
+                self._ctx.model.add(usage.expression() <= self._sizes[q]).with_name(f"volumes[{q}]")
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the users of each shared claim; claims that may be bound are order-sensitive."""
     class_of = {p: c for c in problem.classes for p in c.pods}
     victim_of = {p: v for v in problem.victims for p in v.pods}
     for users in uses_of(problem.cluster).users.values():
         if len(users) > 1:
-            coming = [class_of[p] for p in users if p in class_of]
-            yield Tie(coming, [victim_of[p] for p in users if p in victim_of])
+            pending = [class_of[p] for p in users if p in class_of]
+            yield Tie(pending, [victim_of[p] for p in users if p in victim_of])
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
@@ -181,53 +198,53 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     Which pod takes the smallest volume, and where the first of several users of a claim has it bound, depends
     on the order.
     """
-    for classes in _rivals(problem):
-        if not _any_order_will_do(problem, classes):
+    for classes in _competing_classes(problem):
+        if not _is_order_independent(problem, classes):
             for cls in classes:
                 yield Relation(cls, classes)
 
 
-def _rivals(problem: Problem) -> list[list[PodClass]]:
+def _competing_classes(problem: Problem) -> list[list[PodClass]]:
     """Divide the classes that may take volumes, or share unbound claims, into those that never meet."""
-    offers = offers_of(problem.cluster)
+    unbound = offers_of(problem.cluster)
     sets = DisjointSets(len(problem.classes))
     first: dict[object, int] = {}
     for cls in problem.classes:
-        for claim in looking(problem, cls):
-            volumes = (v for members in offers.groups(claim.wish).values() for v in members)
+        for claim in unbound_claims(problem, cls):
+            volumes = (v for members in unbound.groups(claim.wish).values() for v in members)
             for item in (*volumes, *([claim.key] if claim.shared else ())):
                 sets.union(cls.index, first.setdefault(item, cls.index))
-    rivals: dict[int, list[PodClass]] = {}
+    components: dict[int, list[PodClass]] = {}
     roots = {sets.find(c) for c in first.values()}
     for cls in problem.classes:
         if sets.find(cls.index) in roots:
-            rivals.setdefault(sets.find(cls.index), []).append(cls)
-    return list(rivals.values())
+            components.setdefault(sets.find(cls.index), []).append(cls)
+    return list(components.values())
 
 
-def _any_order_will_do(problem: Problem, classes: list[PodClass]) -> bool:
+def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
     """Whether smallest-first finds volumes for all in any order, if there are volumes for all.
 
     That holds where every node reaches one group of volumes, claims only differ in size, and no pod that
     takes a volume could do without: then taking the smallest that is large enough never harms a larger claim.
     """
-    offers = offers_of(problem.cluster)
+    unbound = offers_of(problem.cluster)
     claims = [claim for cls in classes for claim in open_claims(problem, cls)]
-    if len(claims) < sum(len(looking(problem, cls)) for cls in classes):
+    if len(claims) < sum(len(unbound_claims(problem, cls)) for cls in classes):
         return False  # a class that takes nothing comes before those that do
     if any(claim.shared or not provisioning(problem.cluster, claim.wish).all() for claim in claims):
         return False
-    suiting: dict[int, list[tuple[int, ...]]] = {}
-    for wish in {claim.wish for claim in claims}:
-        for g, volumes in offers.groups(wish).items():
-            suiting.setdefault(g, []).append(volumes)
+    compatible: dict[int, list[tuple[int, ...]]] = {}
+    for requirements in {claim.wish for claim in claims}:
+        for g, volumes in unbound.groups(requirements).items():
+            compatible.setdefault(g, []).append(volumes)
     reached = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
-    for g, lists in suiting.items():
-        reached += offers.masks[g]
+    for g, lists in compatible.items():
+        reached += unbound.masks[g]
         longest = max(lists, key=len)
         if any(volumes != longest[len(longest) - len(volumes) :] for volumes in lists):
             return False
     return bool((reached <= 1).all())
 
 
-FAMILY = Family(name, applies, encode, ties=ties, order_sensitive=order_sensitive)
+FAMILY = Family(name, applies, encode, ties=couplings, order_sensitive=order_sensitive)

@@ -36,61 +36,65 @@ name = names.VOLUME_RESTRICTIONS
 def applies(problem: Problem) -> bool:
     """Whether a pending pod has a disk or a claim that only one pod can have."""
     uses = uses_of(problem.cluster)
-    return any(uses.of(c.pod).disks for c in problem.classes) or bool(_exclusive(problem, problem.classes))
+    return any(uses.of(c.pod).disks for c in problem.classes) or bool(
+        _exclusive_claims(problem, problem.classes)
+    )
 
 
 def encode(ctx: Context) -> None:
     """Exclude conflicting disks on each node, and second users of exclusive claims."""
     problem = ctx.problem
-    asking = problem.asking(name, problem.classes)
+    subject = problem.asking(name, problem.classes)
     uses = uses_of(problem.cluster)
-    _encode_disks(ctx, [c for c in asking if uses.of(c.pod).disks], uses)
-    for key, users in _exclusive(problem, asking).items():
+    _encode_disks(ctx, [c for c in subject if uses.of(c.pod).disks], uses)
+    for key, users in _exclusive_claims(problem, subject).items():
         _encode_claim(ctx, key, users, uses)
 
 
-def _exclusive(problem: Problem, classes: list[PodClass] | tuple[PodClass, ...]) -> dict[str, list[PodClass]]:
+def _exclusive_claims(
+    problem: Problem, classes: list[PodClass] | tuple[PodClass, ...]
+) -> dict[str, list[PodClass]]:
     """Claims that only one pod can use, with the classes that use each."""
     claims = storage_of(problem.cluster).claims
-    found: dict[str, list[PodClass]] = {}
+    users: dict[str, list[PodClass]] = {}
     for cls in classes:
         for key in dict.fromkeys(use.key for use in uses_of(problem.cluster).of(cls.pod).named_claims):
             if key in claims and "ReadWriteOncePod" in claims[key].spec.access_modes:
-                found.setdefault(key, []).append(cls)
-    return found
+                users.setdefault(key, []).append(cls)
+    return users
 
 
-def _encode_disks(ctx: Context, wanting: list[PodClass], uses: Uses) -> None:
+def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: Uses) -> None:
     problem = ctx.problem
-    disks = {c.index: uses.of(c.pod).disks for c in wanting}
+    disks = {c.index: uses.of(c.pod).disks for c in with_disks}
     fixed: dict[int, list[int]] = {}
     for p in problem.fixed_pods:
         if uses.of(p).disks:
             fixed.setdefault(int(problem.state.node_of[p]), []).append(p)
-    pairs = [(a, b) for a, b in combinations(wanting, 2) if conflict(disks[a.index], disks[b.index])]
+    pairs = [(a, b) for a, b in combinations(with_disks, 2) if conflict(disks[a.index], disks[b.index])]
     for node in range(problem.cluster.n_nodes):
-        for c in wanting:
-            count, lands = ctx.count(c, node), ctx.lands(c, [node])
-            if count is None or lands is None:
+        for c in with_disks:
+            count, is_placed = ctx.count(c, node), ctx.lands(c, [node])
+            if count is None or is_placed is None:
                 continue
-            ours = disks[c.index]
-            if conflict(ours, ours):
+            class_disks = disks[c.index]
+            if conflict(class_disks, class_disks):
                 ctx.model.add(count <= 1)
-            if any(conflict(ours, uses.of(p).disks) for p in fixed.get(node, ())):
-                ctx.model.add(lands == 0)
+            if any(conflict(class_disks, uses.of(p).disks) for p in fixed.get(node, ())):
+                ctx.model.add(is_placed == 0)
             for v in problem.victims_on.get(node, ()):
-                if conflict(ours, uses.of(v.pod).disks):
-                    _leaves(ctx, lands_of=c, node=node, victim=v)
+                if conflict(class_disks, uses.of(v.pod).disks):
+                    _require_eviction(ctx, cls=c, node=node, victim=v)
         for a, b in pairs:
-            lands_a, lands_b = ctx.lands(a, [node]), ctx.lands(b, [node])
-            if lands_a is not None and lands_b is not None:
-                ctx.model.add_at_most_one(lands_a, lands_b)
+            a_placed, b_placed = ctx.lands(a, [node]), ctx.lands(b, [node])
+            if a_placed is not None and b_placed is not None:
+                ctx.model.add_at_most_one(a_placed, b_placed)
 
 
-def _leaves(ctx: Context, *, lands_of: PodClass, node: int, victim: VictimClass) -> None:
-    lands = ctx.lands(lands_of, [node])
-    if lands is not None:
-        ctx.model.add_implication(lands, ctx.all_gone(victim))
+def _require_eviction(ctx: Context, *, cls: PodClass, node: int, victim: VictimClass) -> None:
+    is_placed = ctx.lands(cls, [node])
+    if is_placed is not None:
+        ctx.model.add_implication(is_placed, ctx.all_gone(victim))
 
 
 def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: Uses) -> None:
@@ -106,15 +110,15 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: Uses) -> 
     for victim in problem.victims:
         if not holders.isdisjoint(victim.pods):
             for cls in users:
-                lands = ctx.lands(cls, everywhere)
-                if lands is not None:
-                    ctx.model.add_implication(lands, ctx.all_gone(victim))
+                is_placed = ctx.lands(cls, everywhere)
+                if is_placed is not None:
+                    ctx.model.add_implication(is_placed, ctx.all_gone(victim))
 
 
-def heedless(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class takes disks or claims that only other profiles check."""
     uses = uses_of(problem.cluster).of(cls.pod)
     return bool(uses.disks or uses.claims) and unfiltered(problem, name, cls, others)
 
 
-FAMILY = Family(name, applies, encode, heedless=heedless)
+FAMILY = Family(name, applies, encode, heedless=must_bind_last)

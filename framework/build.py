@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from collections.abc import Hashable
 
 # Pods between two reports of how many are classified.
-_PODS_UNHEARD: Final = 1024
+_PODS_PER_REPORT: Final = 1024
 
 # Placeholder for the claims of a pod that has any.
-_SOME: Final = "some"
+_HAS_CLAIMS: Final = "some"
 
 
 def build_cluster(
@@ -61,7 +61,7 @@ def classify(cluster: Cluster, watch: ProgressListener = unwatched) -> None:
     unit_pods: list[int] = []
     signatures = _Signatures(cluster)
     for info in cluster.pods:
-        if info.index % _PODS_UNHEARD == 0:
+        if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
         first = first_with_objects.setdefault(
             (info.namespace, id(info.labels), id(info.terms), info.ports), info
@@ -114,8 +114,8 @@ class _Signatures:
                 self._by_objects[shared] = self._number(signature(info, (), ""))
             return self._by_objects[shared], self._by_objects[shared]
         claims = claims_as_written(info, self._consumers)
-        plain = self._number(signature(info, self._volumes.of(info.index), _SOME if claims else ""))
+        plain = self._number(signature(info, self._volumes.of(info.index), _HAS_CLAIMS if claims else ""))
         return self._number((plain, claims)) if claims else plain, plain
 
-    def _number(self, own: "Hashable") -> int:
-        return self._table.setdefault(own, len(self._table))
+    def _number(self, pod_signature: "Hashable") -> int:
+        return self._table.setdefault(pod_signature, len(self._table))

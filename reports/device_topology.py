@@ -45,7 +45,7 @@ def seat_devices(cluster: Cluster, state: State, of_node: Sequence[str | None]) 
         return DeviceSeats({}, {}, ())
     inventory = index.inventory
     holders: dict[DeviceId, dict[str, bool]] = {}
-    given = index.given
+    given = index.initial_allocations
     for key, allocation in state.claims.allocations.items():
         names = [_holder(cluster, consumer) for consumer in state.claims.reserved.get(key, ())]
         placed = given.get(key) is not allocation
@@ -102,7 +102,7 @@ def _spent(inventory: Inventory, device: Device, taken: set[int]) -> bool:
     """Whether a counter of the device is used up by others."""
     counters = inventory.counters
     for number, amount in device.counters:
-        used = sum((a for i, a in counters.takers[number].items() if i in taken), Fraction(0))
+        used = sum((a for i, a in counters.consumers[number].items() if i in taken), Fraction(0))
         if used + amount > counters.values[number]:
             return True
     return False

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ..framework.build import build_cluster
-from ..framework.cycle.budget_ledger import Ledger
+from ..framework.cycle.budget_ledger import PdbTracker
 from ..framework.cycle.cycle import Cycle
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
@@ -158,7 +158,7 @@ class Groups:
                     world.queue.fail(each)
             return None
         self._count(name)
-        state, ledger = opening(cluster), Ledger(cluster)
+        state, ledger = opening(cluster), PdbTracker(cluster)
         cycle = schedule_group(cluster, state, group, ledger)
         if cycle is None:
             return GroupDecision(name, tuple(items.values()), (), (), None)

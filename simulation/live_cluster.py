@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
-from ..framework.cycle.budget_ledger import Ledger
+from ..framework.cycle.budget_ledger import PdbTracker
 from ..framework.cycle.runtime import existing_frameworks
 from ..framework.definitions import names
 from ..framework.definitions.arrays import Ints
@@ -281,7 +281,7 @@ class LiveState(State):
         return other
 
 
-class LiveLedger(Ledger):
+class LiveLedger(PdbTracker):
     """The budgets as they are now.
 
     Parameters

@@ -23,7 +23,7 @@ matching attributes:
 A kind with several values (KEP-5491) contributes to the part of each value.
 
 A request for all devices takes every matching exclusive device, and every matching shared device that is not
-full (`Spared`; `sums` defines full).
+full (`OptionalDevice`; `sums` defines full).
 
 Source: KEP-4381, KEP-4816, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 """
@@ -33,7 +33,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ...framework.dra.claims import MOST_RESULTS
+from ...framework.dra.claims import MAX_RESULTS
 from ...framework.dra.devices import elements
 from ...models.checkpoints import checked
 from ..device_problem import may_merge
@@ -42,58 +42,58 @@ from ..terms import Terms
 if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
-    from ...framework.dra.claims import ClaimSpec, Constraint, Request, Want
+    from ...framework.dra.claims import Alternative, ClaimSpec, Constraint, Request
     from ...framework.dra.devices import Attribute
     from ..context import Context
     from ..device_problem import DeviceKind, DeviceProblem
 
 
 @dataclass(frozen=True, eq=False)
-class Taken:
+class DeviceCount:
     """How many devices of a kind serve an alternative of a request, for one value of the common attribute."""
 
     value: Attribute | None
     request: int
-    want: Want
+    alternative: Alternative
     rank: int
     kind: DeviceKind
     count: Terms
 
 
 @dataclass(frozen=True, eq=False)
-class Spared:
+class OptionalDevice:
     """A shared device that a request for all devices may skip while the device is full.
 
     `pods` is 1 if the request is allocated, and `count` is 1 if it gets the device.
     """
 
-    want: Want
+    alternative: Alternative
     kind: DeviceKind
     pods: Terms
     count: Terms
 
 
 @dataclass(frozen=True, eq=False)
-class Choice:
+class ClaimAssignment:
     """One claim of the pods of a class on a node, or of a common claim for a node.
 
     Attributes
     ----------
     alternatives : dict
         (value, request, rank of the alternative) -> how many pods take it.
-    taken : list of Taken
-    spared : list of Spared
+    device_counts : list of DeviceCount
+    optional_devices : list of OptionalDevice
     """
 
     spec: ClaimSpec
     node: int
     alternatives: dict[tuple[Attribute | None, int, int], Terms]
-    taken: list[Taken]
-    spared: list[Spared]
+    device_counts: list[DeviceCount]
+    optional_devices: list[OptionalDevice]
 
     def variables(self) -> list[cp_model.IntVar]:
         """Return the variables of alternatives and devices, some of them more than once."""
-        terms = (*self.alternatives.values(), *(taken.count for taken in self.taken))
+        terms = (*self.alternatives.values(), *(device_count.count for device_count in self.device_counts))
         return [variable for item in terms for variable in item.variables]
 
     def ranks(self) -> Terms:
@@ -104,14 +104,14 @@ class Choice:
         return total
 
 
-def choose(
+def assign_devices(
     ctx: Context, devices: DeviceProblem, spec: ClaimSpec, node: int, active: Terms, label: str
-) -> Choice:
+) -> ClaimAssignment:
     """Add the variables and rows of a claim on a node."""
-    return _Builder(ctx, devices, spec, node, active, label).build()
+    return _AssignmentBuilder(ctx, devices, spec, node, active, label).build()
 
 
-class _Builder:
+class _AssignmentBuilder:
     def __init__(
         self, ctx: Context, devices: DeviceProblem, spec: ClaimSpec, node: int, active: Terms, label: str
     ) -> None:
@@ -122,13 +122,13 @@ class _Builder:
         self._active = active
         self._upper = active.high
         self._label = label
-        self._repeats = devices.cluster.release.repeated_shares
-        self._common = next(iter(spec.constraints), None) if may_merge(spec) else None
-        self._choice = Choice(spec, node, {}, [], [])
+        self._allows_repeated_shares = devices.cluster.release.repeated_shares
+        self._match_constraint = next(iter(spec.constraints), None) if may_merge(spec) else None
+        self._assignment = ClaimAssignment(spec, node, {}, [], [])
 
-    def build(self) -> Choice:
-        values = self._values(self._common) if self._common is not None else [None]
-        parts = [(value, self._part(value, alone=len(values) == 1)) for value in values]
+    def build(self) -> ClaimAssignment:
+        values = self._values(self._match_constraint) if self._match_constraint is not None else [None]
+        parts = [(value, self._pods_with_value(value, alone=len(values) == 1)) for value in values]
         if len(values) != 1:
             total = Terms()
             for _, part in parts:
@@ -136,157 +136,177 @@ class _Builder:
             self._ctx.model.add(total.extend(self._active).expression() == 0)
         for value, part in parts:
             for r, request in enumerate(self._spec.requests):
-                self._request(value, r, request, part)
+                self._add_request(value, r, request, part)
         if not may_merge(self._spec):
-            self._constraints()
-            self._limit()
-        return self._choice
+            self._add_constraints()
+            self._limit_devices()
+        return self._assignment
 
-    def _part(self, value: Attribute | None, *, alone: bool) -> Terms:
+    def _pods_with_value(self, value: Attribute | None, *, alone: bool) -> Terms:
         """Return the pods whose devices share a value."""
         if alone:
             return self._active
         variable = self._ctx.model.new_int_var(0, self._upper, f"sharing[{self._label},{value}]")
         return Terms().add(variable, self._upper)
 
-    def _request(self, value: Attribute | None, r: int, request: Request, part: Terms) -> None:
+    def _add_request(self, value: Attribute | None, r: int, request: Request, part: Terms) -> None:
         alternatives: list[Terms] = []
-        for rank, want in checked(enumerate(request.wants)):
-            if len(request.wants) == 1:
+        for rank, alternative in checked(enumerate(request.alternatives)):
+            if len(request.alternatives) == 1:
                 pods = part
             else:
                 name = f"alternative[{self._label},{r},{rank},{value}]"
                 pods = Terms().add(self._ctx.model.new_int_var(0, self._upper, name), self._upper)
             alternatives.append(pods)
-            self._choice.alternatives[value, r, rank] = pods
-            self._want(value, r, rank, want, pods)
+            self._assignment.alternatives[value, r, rank] = pods
+            self._add_alternative(value, r, rank, alternative, pods)
         if len(alternatives) > 1:
             total = Terms().extend(part, -1)
             for pods in alternatives:
                 total.extend(pods)
             self._ctx.model.add(total.expression() == 0)
 
-    def _want(self, value: Attribute | None, r: int, rank: int, want: Want, pods: Terms) -> None:
+    def _add_alternative(
+        self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
+    ) -> None:
         options = [
-            (kind, found)
-            for kind, found in self._devices.options(want, self._node)
-            if self._common is None or not self._common.covers(want) or value in _values(kind, self._common)
+            (kind, devices)
+            for kind, devices in self._devices.options(alternative, self._node)
+            if self._match_constraint is None
+            or not self._match_constraint.covers(alternative)
+            or value in _values(kind, self._match_constraint)
         ]
-        if want.all_devices:
-            self._all(value, r, rank, want, pods)
+        if alternative.all_devices:
+            self._add_all_devices(value, r, rank, alternative, pods)
             return
         if len(options) == 1 and not options[0][0].shared:
             [(kind, _)] = options
-            count = Terms().extend(pods, want.count)
-            self._choice.taken.append(Taken(value, r, want, rank, kind, count))
+            count = Terms().extend(pods, alternative.count)
+            self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
             return
-        total = Terms().extend(pods, -want.count)
-        for kind, found in checked(options):
-            once = kind.shared and not self._repeats
-            each = 1 if once else want.count if kind.shared else min(want.count, len(found))
-            most = self._upper * each
-            variable = self._ctx.model.new_int_var(0, most, f"devices[{self._label},{r},{rank},{kind.index}]")
-            count = Terms().add(variable, most)
+        total = Terms().extend(pods, -alternative.count)
+        for kind, devices in checked(options):
+            once = kind.shared and not self._allows_repeated_shares
+            per_pod = (
+                1 if once else alternative.count if kind.shared else min(alternative.count, len(devices))
+            )
+            upper = self._upper * per_pod
+            variable = self._ctx.model.new_int_var(
+                0, upper, f"devices[{self._label},{r},{rank},{kind.index}]"
+            )
+            count = Terms().add(variable, upper)
             if once:
                 self._ctx.model.add(variable <= pods.expression())
             total.extend(count)
-            self._choice.taken.append(Taken(value, r, want, rank, kind, count))
+            self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
         self._ctx.model.add(total.expression() == 0)
 
-    def _all(self, value: Attribute | None, r: int, rank: int, want: Want, pods: Terms) -> None:
+    def _add_all_devices(
+        self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
+    ) -> None:
         """Take every device that matches, at least one, all usable; shared ones unless they are full."""
-        own, shared = self._devices.every(want, self._node)
-        usable = all(self._devices.usable(want, device) for device in own)
-        if not (own or shared) or not usable:
+        exclusive, shared = self._devices.all_devices(alternative, self._node)
+        usable = all(self._devices.usable(alternative, device) for device in exclusive)
+        if not (exclusive or shared) or not usable:
             self._ctx.model.add(pods.expression() == 0)
             return
         numbers: dict[int, tuple[DeviceKind, int]] = {}
-        for device in own:
+        for device in exclusive:
             kind = self._devices.kind(device)
             numbers[kind.index] = (kind, numbers.get(kind.index, (kind, 0))[1] + 1)
         for kind, number in numbers.values():
-            self._choice.taken.append(Taken(value, r, want, rank, kind, Terms().extend(pods, number)))
-        some = Terms()
+            self._assignment.device_counts.append(
+                DeviceCount(value, r, alternative, rank, kind, Terms().extend(pods, number))
+            )
+        shared_count = Terms()
         for device in shared:
             kind = self._devices.kind(device)
             count = Terms()
-            if self._devices.usable(want, device):
+            if self._devices.usable(alternative, device):
                 variable = self._ctx.model.new_bool_var(f"has[{self._label},{r},{rank},{device.id}]")
                 count.add(variable, 1)
                 self._ctx.model.add(variable <= pods.expression())
-                self._choice.taken.append(Taken(value, r, want, rank, kind, count))
-                some.extend(count)
-            self._choice.spared.append(Spared(want, kind, pods, count))
-        if not own:
-            self._ctx.model.add(some.expression() >= pods.expression())
+                self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
+                shared_count.extend(count)
+            self._assignment.optional_devices.append(OptionalDevice(alternative, kind, pods, count))
+        if not exclusive:
+            self._ctx.model.add(shared_count.expression() >= pods.expression())
 
-    def _constraints(self) -> None:
+    def _add_constraints(self) -> None:
         """Add the constraints of a claim that only one pod has, over device kinds by value."""
         for j, constraint in enumerate(self._spec.constraints):
-            covered = [taken for taken in self._choice.taken if constraint.covers(taken.want)]
+            covered = [
+                device_count
+                for device_count in self._assignment.device_counts
+                if constraint.covers(device_count.alternative)
+            ]
             if constraint.distinct:
-                self._differ(constraint, covered)
+                self._add_distinct_attribute(constraint, covered)
             else:
-                self._in_common(j, constraint, covered)
+                self._add_match_attribute(j, constraint, covered)
 
-    def _limit(self) -> None:
+    def _limit_devices(self) -> None:
         """Bound the claim by the most devices that a claim can hold."""
-        every = _sum(self._choice.taken)
-        if every.high > MOST_RESULTS:
-            self._ctx.model.add(every.expression() <= MOST_RESULTS)
+        total = _total_count(self._assignment.device_counts)
+        if total.high > MAX_RESULTS:
+            self._ctx.model.add(total.expression() <= MAX_RESULTS)
 
-    def _differ(self, constraint: Constraint, covered: list[Taken]) -> None:
-        by_value: dict[Attribute, list[Taken]] = {}
-        for taken in covered:
-            values = _values(taken.kind, constraint)
+    def _add_distinct_attribute(self, constraint: Constraint, covered: list[DeviceCount]) -> None:
+        by_value: dict[Attribute, list[DeviceCount]] = {}
+        for device_count in covered:
+            values = _values(device_count.kind, constraint)
             if not values:
-                self._ctx.model.add(taken.count.expression() == 0)
+                self._ctx.model.add(device_count.count.expression() == 0)
             for value in values:
-                by_value.setdefault(value, []).append(taken)
-        for takers in by_value.values():
-            self._ctx.model.add(_sum(takers).expression() <= 1)
+                by_value.setdefault(value, []).append(device_count)
+        for counts in by_value.values():
+            self._ctx.model.add(_total_count(counts).expression() <= 1)
 
-    def _in_common(self, j: int, constraint: Constraint, covered: list[Taken]) -> None:
+    def _add_match_attribute(self, j: int, constraint: Constraint, covered: list[DeviceCount]) -> None:
         literals: dict[Attribute, cp_model.IntVar] = {}
-        for taken in covered:
-            for value in _values(taken.kind, constraint):
+        for device_count in covered:
+            for value in _values(device_count.kind, constraint):
                 if value not in literals:
                     literals[value] = self._ctx.model.new_bool_var(f"has[{self._label},{j},{value}]")
-            shared = sum(literals[value] for value in _values(taken.kind, constraint))
-            self._ctx.model.add(taken.count.expression() <= taken.count.high * shared)
+            shared = sum(literals[value] for value in _values(device_count.kind, constraint))
+            self._ctx.model.add(device_count.count.expression() <= device_count.count.high * shared)
         self._ctx.model.add_at_most_one(literals.values())
 
     def _values(self, constraint: Constraint) -> list[Attribute | None]:
         """Return the values of an attribute among the devices that any covered want may have."""
-        found: dict[Attribute | None, None] = {}
+        values: dict[Attribute | None, None] = {}
         for request in self._spec.requests:
-            for want in request.wants:
-                if constraint.covers(want):
-                    for kind, _ in self._devices.options(want, self._node):
-                        found.update(dict.fromkeys(_values(kind, constraint)))
+            for alternative in request.alternatives:
+                if constraint.covers(alternative):
+                    for kind, _ in self._devices.options(alternative, self._node):
+                        values.update(dict.fromkeys(_values(kind, constraint)))
         # without any value the claim cannot be served here; one empty combination says so
-        return list(found) or [("", None)]
+        return list(values) or [("", None)]
 
 
-def keep_apart(ctx: Context, choices: list[Choice]) -> None:
+def forbid_admin_reuse(ctx: Context, assignments: list[ClaimAssignment]) -> None:
     """Exclude that one pod gets a device for `adminAccess` twice; its claims are allocated in their order.
 
     `adminAccess` ignores the allocations of other claims, but not its own, and a device allocated for it is
     not free for the claims that follow.
     """
-    for k, choice in checked(enumerate(choices)):
-        by_kind: dict[int, list[Taken]] = {}
-        for taken in choice.taken:
-            by_kind.setdefault(taken.kind.index, []).append(taken)
-        for index, takers in by_kind.items():
-            kind = takers[0].kind
-            if kind.shared or not any(t.want.admin for t in takers):
+    for k, assignment in checked(enumerate(assignments)):
+        by_kind: dict[int, list[DeviceCount]] = {}
+        for device_count in assignment.device_counts:
+            by_kind.setdefault(device_count.kind.index, []).append(device_count)
+        for index, counts in by_kind.items():
+            kind = counts[0].kind
+            if kind.shared or not any(t.alternative.admin for t in counts):
                 continue
-            apart = _sum(takers)
-            for later in choices[k + 1 :]:
-                apart.extend(_sum([t for t in later.taken if t.kind.index == index and not t.want.admin]))
-            if apart.high > len(kind.devices):
-                ctx.model.add(apart.expression() <= len(kind.devices))
+            total = _total_count(counts)
+            for later in assignments[k + 1 :]:
+                total.extend(
+                    _total_count(
+                        [t for t in later.device_counts if t.kind.index == index and not t.alternative.admin]
+                    )
+                )
+            if total.high > len(kind.devices):
+                ctx.model.add(total.expression() <= len(kind.devices))
 
 
 def _values(kind: DeviceKind, constraint: Constraint) -> list[Attribute]:
@@ -294,8 +314,8 @@ def _values(kind: DeviceKind, constraint: Constraint) -> list[Attribute]:
     return sorted(elements(kind.device.attributes.get(constraint.attribute)), key=repr)
 
 
-def _sum(taken: list[Taken]) -> Terms:
+def _total_count(device_counts: list[DeviceCount]) -> Terms:
     total = Terms()
-    for item in taken:
+    for item in device_counts:
         total.extend(item.count)
     return total

@@ -39,20 +39,20 @@ def device_problem(
             users.setdefault(claim.key, []).append(i)
             if claim.group:
                 grouped.add(claim.key)
-    looking = set(needing)
+    needing_set = set(needing)
     problem.private = dict.fromkeys(cluster.pending, ())
     for i in checked(needing):
-        own = () if i in problem.blocked else tuple(claim.key for claim in index.claims_of(i))
+        claim_keys = () if i in problem.blocked else tuple(claim.key for claim in index.claims_of(i))
         problem.private[i] = tuple(
             key
-            for key in own
+            for key in claim_keys
             if users[key] == [i]
             and key not in grouped
             and key not in state.claims.allocations
             and not state.claims.reserved.get(key)
         )
-        for key in own:
+        for key in claim_keys:
             if key not in problem.private[i]:
-                problem.common[key] = [j for j in users[key] if j in looking]
-    problem.sort_devices(matter=identities_matter(problem))
+                problem.common[key] = [j for j in users[key] if j in needing_set]
+    problem.classify_devices(identity_matters=identities_matter(problem))
     return problem

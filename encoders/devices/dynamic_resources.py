@@ -21,9 +21,9 @@ from ...models import tiers
 from ...models.checkpoints import checked
 from ..family import Family
 from ..terms import Terms
-from .assignment import choose, keep_apart
-from .capacity import add_sums
-from .order import order_sensitive, own_moves, ties
+from .assignment import assign_devices, forbid_admin_reuse
+from .capacity import add_device_capacities
+from .order import couplings, may_deallocate, order_sensitive
 from .variables import DeviceVariables
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 name = names.DYNAMIC_RESOURCES
 
-MOST_CONSUMERS = 256
+MAX_CONSUMERS = 256
 
 
 def applies(problem: Problem) -> bool:
@@ -50,17 +50,17 @@ def encode(ctx: Context) -> None:
     devices = ctx.problem.devices
     if devices is not None:
         variables = ctx.extras[name] = DeviceVariables()
-        encoder = _Encoder(ctx, devices, variables)
-        encoder.release()
-        encoder.private()
-        encoder.common()
-        add_sums(ctx, devices, variables)
-        for choice in variables.choices():
-            ranks.extend(choice.ranks())
+        encoder = _ClaimEncoder(ctx, devices, variables)
+        encoder.add_release_literals()
+        encoder.add_private_claims()
+        encoder.add_common_claims()
+        add_device_capacities(ctx, devices, variables)
+        for assignment in variables.assignments():
+            ranks.extend(assignment.ranks())
     ctx.goal(tiers.FIRST_AVAILABLE, "min", ranks)
 
 
-class _Encoder:
+class _ClaimEncoder:
     def __init__(self, ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
         self._ctx = ctx
         self._devices = devices
@@ -69,7 +69,7 @@ class _Encoder:
 
     # -- claims --
 
-    def release(self) -> None:
+    def add_release_literals(self) -> None:
         """Add a literal for each allocated claim that may be deallocated."""
         ctx, claims = self._ctx, self._devices.claims
         victims = {p: v for v in ctx.problem.victims for p in v.pods}
@@ -79,7 +79,7 @@ class _Encoder:
             others = [i for i in consumers if i not in queued]
             if len(consumers) - len(others) > 1 or any(i not in victims for i in others):
                 continue
-            if key in self._devices.index.held_fast and not self._devices.leaves_alone(consumers):
+            if key in self._devices.index.never_deallocated and not self._devices.is_released_with(consumers):
                 continue
             literal = ctx.model.new_bool_var(f"released[{key}]")
             for i in others:
@@ -87,26 +87,26 @@ class _Encoder:
                 ctx.model.add_implication(literal, ctx.all_gone(victims[i]))
             self._variables.released[key] = literal
 
-    def private(self) -> None:
+    def add_private_claims(self) -> None:
         """Choose devices for the private claims of each class on each node."""
         ctx, devices = self._ctx, self._devices
         for cls in ctx.problem.classes:
             if cls.pod in devices.blocked:
-                _keep_out(ctx, cls)
+                _forbid_placement(ctx, cls)
                 continue
             if not devices.index.needs_devices(cls.pod):
                 continue
             for node in np.flatnonzero(cls.mask).tolist():
                 active = ctx.placed([cls], [node])
                 label = f"{ctx.problem.cluster.pods[cls.pod].key},{ctx.problem.cluster.node_names[node]}"
-                choices = [
-                    choose(ctx, devices, spec, node, active, f"{label},{k}")
+                assignments = [
+                    assign_devices(ctx, devices, spec, node, active, f"{label},{k}")
                     for k, spec in enumerate(devices.private_specs(cls.pod, node))
                 ]
-                keep_apart(ctx, choices)
-                self._variables.private[cls.index, node] = choices
+                forbid_admin_reuse(ctx, assignments)
+                self._variables.private[cls.index, node] = assignments
 
-    def common(self) -> None:
+    def add_common_claims(self) -> None:
         """Reallocate common claims or keep their devices, and place their users accordingly."""
         for key, users in checked(self._devices.common.items()):
             users = [i for i in users if i in self._class_of]
@@ -118,11 +118,11 @@ class _Encoder:
             chosen: dict[int, cp_model.IntVar] = {}
             if not allocated or released is not None:
                 chosen = self._allocate(key, classes)
-                every = Terms()
+                total = Terms()
                 for literal in chosen.values():
-                    every.add(literal, 1)
-                self._ctx.model.add(every.expression() <= (1 if released is None else released))
-            self._send(key, classes, chosen)
+                    total.add(literal, 1)
+                self._ctx.model.add(total.expression() <= (1 if released is None else released))
+            self._restrict_user_nodes(key, classes, chosen)
             self._limit_consumers(key, classes)
 
     def _allocate(self, key: str, classes: list[PodClass]) -> dict[int, cp_model.IntVar]:
@@ -131,75 +131,84 @@ class _Encoder:
         chosen: dict[int, cp_model.IntVar] = {}
         spec = self._devices.spec(key)
         for node in np.flatnonzero(np.logical_or.reduce([c.mask for c in classes])).tolist():
-            if self._devices.refused(spec, node):
+            if self._devices.is_rejected(spec, node):
                 continue
             node_name = ctx.problem.cluster.node_names[node]
             literal = ctx.model.new_bool_var(f"allocated[{key},{node_name}]")
             ctx.model.add(literal <= ctx.placed(classes, [node]).expression())
             active = Terms().add(literal, 1)
-            choice = choose(ctx, self._devices, spec, node, active, f"{key},{node_name}")
-            keep_apart(ctx, [choice])
-            self._variables.common[key, node] = (choice, literal)
+            assignment = assign_devices(ctx, self._devices, spec, node, active, f"{key},{node_name}")
+            forbid_admin_reuse(ctx, [assignment])
+            self._variables.common[key, node] = (assignment, literal)
             chosen[node] = literal
         return chosen
 
-    def _send(self, key: str, classes: list[PodClass], chosen: dict[int, cp_model.IntVar]) -> None:
+    def _restrict_user_nodes(
+        self, key: str, classes: list[PodClass], chosen: dict[int, cp_model.IntVar]
+    ) -> None:
         """Restrict users to nodes from which the claim's devices are reached."""
         ctx, devices = self._ctx, self._devices
         old = devices.claims.allocations.get(key)
-        kept = None if old is None else devices.index.reach(old)
+        old_nodes = None if old is None else devices.index.accessible_nodes(old)
         released = self._variables.released.get(key)
-        wide = {
-            home for home in chosen if any(t.kind.wide for t in self._variables.common[key, home][0].taken)
+        multi_node = {
+            allocated_for
+            for allocated_for in chosen
+            if any(t.kind.is_multi_node for t in self._variables.common[key, allocated_for][0].device_counts)
         }
         for cls in classes:
             for node in np.flatnonzero(cls.mask).tolist():
-                lands = ctx.lands(cls, [node])
-                if lands is None:
+                is_placed = ctx.lands(cls, [node])
+                if is_placed is None:
                     continue
                 reasons = Terms()
-                for home in {node, *wide} & chosen.keys():
-                    if home == node or self._may_reach(key, home, node):
-                        reasons.add(chosen[home], 1)
-                if old is not None and (kept is None or kept[node]):
+                for allocated_for in {node, *multi_node} & chosen.keys():
+                    if allocated_for == node or self._may_be_accessible(key, allocated_for, node):
+                        reasons.add(chosen[allocated_for], 1)
+                if old is not None and (old_nodes is None or old_nodes[node]):
                     if released is None:
                         continue
                     reasons.add(released, 1, -1)
                     reasons.constant += 1
-                ctx.model.add(lands <= reasons.expression())
-                for home in wide:
-                    if home != node:
-                        self._reach(key, home, node, lands)
+                ctx.model.add(is_placed <= reasons.expression())
+                for allocated_for in multi_node:
+                    if allocated_for != node:
+                        self._exclude_inaccessible(key, allocated_for, node, is_placed)
 
-    def _may_reach(self, key: str, home: int, node: int) -> bool:
+    def _may_be_accessible(self, key: str, allocated_for: int, node: int) -> bool:
         """Whether an allocation for one node can consist of devices that another node reaches."""
-        choice, _ = self._variables.common[key, home]
-        needed = {(t.request, t.rank) for t in choice.taken if t.kind.reaches(node)}
+        assignment, _ = self._variables.common[key, allocated_for]
+        needed = {(t.request, t.rank) for t in assignment.device_counts if t.kind.is_accessible_from(node)}
         return all(
-            any((r, rank) in needed for rank in range(len(request.wants)))
-            for r, request in enumerate(choice.spec.requests)
+            any((r, rank) in needed for rank in range(len(request.alternatives)))
+            for r, request in enumerate(assignment.spec.requests)
         )
 
-    def _reach(self, key: str, home: int, node: int, lands: cp_model.IntVar) -> None:
+    def _exclude_inaccessible(
+        self, key: str, allocated_for: int, node: int, is_placed: cp_model.IntVar
+    ) -> None:
         """Exclude devices that a node does not reach while a user lands there."""
-        choice, _ = self._variables.common[key, home]
-        if not self._may_reach(key, home, node):
+        assignment, _ = self._variables.common[key, allocated_for]
+        if not self._may_be_accessible(key, allocated_for, node):
             return
-        for taken in checked(choice.taken):
-            if not taken.kind.reaches(node) and taken.count.high:
-                self._ctx.model.add(taken.count.expression() <= taken.count.high - taken.count.high * lands)
+        for device_count in checked(assignment.device_counts):
+            if not device_count.kind.is_accessible_from(node) and device_count.count.high:
+                self._ctx.model.add(
+                    device_count.count.expression()
+                    <= device_count.count.high - device_count.count.high * is_placed
+                )
 
     def _limit_consumers(self, key: str, classes: list[PodClass]) -> None:
         reserved = self._devices.claims.reserved.get(key, frozenset())
-        newcomers = self._ctx.placed(classes)
-        if len(reserved) + sum(c.size for c in classes) > MOST_CONSUMERS:
+        placed = self._ctx.placed(classes)
+        if len(reserved) + sum(c.size for c in classes) > MAX_CONSUMERS:
             running = [i for i in reserved if isinstance(i, int) and i not in self._class_of]
             victims = [v for v in self._ctx.problem.victims if set(v.pods) & set(running)]
-            staying = Terms(constant=len(running)).extend(self._ctx.evicted(victims), -1)
-            self._ctx.model.add(newcomers.extend(staying).expression() <= MOST_CONSUMERS)
+            remaining = Terms(constant=len(running)).extend(self._ctx.evicted(victims), -1)
+            self._ctx.model.add(placed.extend(remaining).expression() <= MAX_CONSUMERS)
 
 
-def _keep_out(ctx: Context, cls: PodClass) -> None:
+def _forbid_placement(ctx: Context, cls: PodClass) -> None:
     for variable in ctx.placed([cls]).variables:
         ctx.model.add(variable == 0)
 
@@ -213,5 +222,11 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
 
 
 FAMILY = Family(
-    name, applies, encode, limit=limit, ties=ties, order_sensitive=order_sensitive, own_moves=own_moves
+    name,
+    applies,
+    encode,
+    limit=limit,
+    ties=couplings,
+    order_sensitive=order_sensitive,
+    own_moves=may_deallocate,
 )

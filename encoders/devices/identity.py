@@ -21,7 +21,7 @@ from ...framework.dra.extended import claim_for, requested, served_resources
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...framework.dra.claims import ClaimSpec, Want
+    from ...framework.dra.claims import Alternative, ClaimSpec
     from ..device_problem import DeviceProblem
 
 
@@ -29,38 +29,42 @@ def identities_matter(devices: DeviceProblem) -> bool:
     """Whether some claim of a pending pod depends on which devices others have."""
     return any(
         is_admin(spec)
-        or may_break(devices, spec, node)
-        or any(fails(devices, want, node) for request in spec.requests for want in request.wants)
-        for spec, node in _asked(devices)
+        or may_break_constraint(devices, spec, node)
+        or any(
+            may_fail(devices, alternative, node)
+            for request in spec.requests
+            for alternative in request.alternatives
+        )
+        for spec, node in _requested_specs(devices)
     )
 
 
 def is_admin(spec: ClaimSpec) -> bool:
     """Whether a claim has a request with `adminAccess`."""
-    return any(want.admin for request in spec.requests for want in request.wants)
+    return any(alternative.admin for request in spec.requests for alternative in request.alternatives)
 
 
-def fails(devices: DeviceProblem, want: Want, node: int) -> bool:
+def may_fail(devices: DeviceProblem, alternative: Alternative, node: int) -> bool:
     """Whether a search for a want on a node may end in an error."""
     view = devices.index.inventory.view(node)
-    return any(found.refusal is not None for found in candidates(view, want.selection))
+    return any(candidate.error is not None for candidate in candidates(view, alternative.selection))
 
 
-def may_break(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
+def may_break_constraint(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
     """Whether a device that has to be among all may break a constraint: that is an error, no other choice."""
-    wants = [want for request in spec.requests for want in request.wants]
+    alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
     for constraint in spec.constraints:
-        covered = [want for want in wants if constraint.covers(want)]
-        if any(want.all_devices for want in covered):
-            found = {d.number: d for want in covered for d in devices.matching(want, node)}
-            values = [elements(device.attributes.get(constraint.attribute)) for device in found.values()]
+        covered = [alternative for alternative in alternatives if constraint.covers(alternative)]
+        if any(alternative.all_devices for alternative in covered):
+            matching = {d.number: d for alternative in covered for d in devices.matching(alternative, node)}
+            values = [elements(device.attributes.get(constraint.attribute)) for device in matching.values()]
             several = len(values) > 1 if constraint.distinct else len(set(values)) > 1
             if several or not all(values):
                 return True
     return False
 
 
-def _asked(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
+def _requested_specs(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
     """Yield the pending pods' requests, each with one of the nodes that see the same devices."""
     cluster = devices.cluster
     nodes = list({id(devices.index.inventory.view(n)): n for n in range(cluster.n_nodes)}.values())
@@ -70,12 +74,12 @@ def _asked(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
         for node in nodes:
             yield spec, node
     seen: set[tuple[int, int]] = set()
-    asking = {
+    pod_of_class = {
         cluster.pods[i].cls: i
         for i in cluster.pending
         if devices.index.needs_devices(i) and requested(cluster, i)
     }
-    for pod in asking.values():
+    for pod in pod_of_class.values():
         for node in range(cluster.n_nodes):
             resources = served_resources(cluster, pod, node)
             if resources:

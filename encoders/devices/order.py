@@ -23,23 +23,23 @@ import numpy as np
 
 from ...framework.dra.index import device_index
 from ..family import Relation, Tie
-from .identity import fails, is_admin, may_break
+from .identity import is_admin, may_break_constraint, may_fail
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...framework.dra.claims import ClaimSpec, Want
+    from ...framework.dra.claims import Alternative, ClaimSpec
     from ..device_problem import DeviceProblem
     from ..problem import PodClass, Problem
 
 
-def ties(problem: Problem) -> Iterator[Tie]:
+def couplings(problem: Problem) -> Iterator[Tie]:
     """Tie all that need devices: pools may be reached from many nodes, and claims be shared."""
     index = device_index(problem.cluster)
     if index is not None:
         needing = [c for c in problem.classes if index.needs_devices(c.pod) or index.follows(c.pod)]
         if needing:
-            yield Tie(needing, [v for v in problem.victims if index.asks(v.pod)])
+            yield Tie(needing, [v for v in problem.victims if index.requests_devices(v.pod)])
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
@@ -48,22 +48,22 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     if index is None or claims is None:
         return
     following = [c for c in problem.classes if index.follows(c.pod)]
-    if not following and (problem.devices is None or not any(_looks(problem, problem.devices))):
+    if not following and (problem.devices is None or not any(_order_dependence(problem, problem.devices))):
         return
-    held = {i for consumers in claims.reserved.values() for i in consumers}
-    holding = [v for v in problem.victims if held.intersection(v.pods)]
+    consumer_pods = {i for consumers in claims.reserved.values() for i in consumers}
+    holding = [v for v in problem.victims if consumer_pods.intersection(v.pods)]
     claiming = [*following, *(c for c in problem.classes if index.needs_devices(c.pod))]
     for cls in claiming:
         yield Relation(cls, claiming, holding, supporting=True, choosing=True)
 
 
-def own_moves(problem: Problem, cls: PodClass) -> bool:
+def may_deallocate(problem: Problem, cls: PodClass) -> bool:
     """Whether claims of the class may be deallocated: it needs devices."""
     index = device_index(problem.cluster)
     return index is not None and index.needs_devices(cls.pod)
 
 
-def _looks(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
+def _order_dependence(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
     """Yield for each claim whether its devices depend on the order."""
     seen: set[tuple[int, int]] = set()
     for cls in (c for c in problem.classes if devices.index.needs_devices(c.pod)):
@@ -72,36 +72,46 @@ def _looks(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
             for spec in devices.private_specs(cls.pod, node):
                 if (spec.number, view) not in seen:
                     seen.add((spec.number, view))
-                    yield _looks_at_others(devices, spec, node)
+                    yield _depends_on_other_claims(devices, spec, node)
     victims = {i for v in problem.victims for i in v.pods}
     nodes = range(problem.cluster.n_nodes)
     for key in devices.common:
         yield any(i in victims for i in devices.claims.reserved.get(key, ()))
         spec = devices.spec(key)
-        yield any(_looks_at_others(devices, spec, node) or _is_of_node(devices, spec, node) for node in nodes)
+        yield any(
+            _depends_on_other_claims(devices, spec, node) or _depends_on_first_node(devices, spec, node)
+            for node in nodes
+        )
         yield is_admin(spec) or any(
-            is_admin(devices.spec(own)) for i in devices.common[key] for own in devices.private[i]
+            is_admin(devices.spec(private_key))
+            for i in devices.common[key]
+            for private_key in devices.private[i]
         )
 
 
-def _looks_at_others(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
-    wants = [want for request in spec.requests for want in request.wants]
-    return may_break(devices, spec, node) or any(
-        fails(devices, want, node) or _is_of_moment(devices, want, node) for want in wants
+def _depends_on_other_claims(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
+    alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
+    return may_break_constraint(devices, spec, node) or any(
+        may_fail(devices, alternative, node) or _depends_on_usage(devices, alternative, node)
+        for alternative in alternatives
     )
 
 
-def _is_of_moment(devices: DeviceProblem, want: Want, node: int) -> bool:
-    if want.all_devices and devices.every(want, node)[1]:
+def _depends_on_usage(devices: DeviceProblem, alternative: Alternative, node: int) -> bool:
+    if alternative.all_devices and devices.all_devices(alternative, node)[1]:
         return True
-    return want.admin and any(d.shared or d.counters for d in devices.matching(want, node))
+    return alternative.admin and any(d.shared or d.counters for d in devices.matching(alternative, node))
 
 
-def _is_of_node(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
+def _depends_on_first_node(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
     """Whether devices that other nodes reach, too, count for the node for which they were chosen."""
-    wants = [want for request in spec.requests for want in request.wants]
-    found = [(want, device) for want in wants for device in devices.matching(want, node)]
+    alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
+    matches = [
+        (alternative, device)
+        for alternative in alternatives
+        for device in devices.matching(alternative, node)
+    ]
     return any(
-        (want.all_devices or device.spec.binds_to_node) and devices.kind(device).wide
-        for want, device in found
+        (alternative.all_devices or device.spec.binds_to_node) and devices.kind(device).is_multi_node
+        for alternative, device in matches
     )

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ..context import Context
-    from .assignment import Choice
+    from .assignment import ClaimAssignment
 
 
 @dataclass(eq=False)
@@ -28,22 +28,24 @@ class DeviceVariables:
         Claim -> the literal that its initial allocation is released.
     """
 
-    private: dict[tuple[int, int], list[Choice]] = field(default_factory=dict)
-    common: dict[tuple[str, int], tuple[Choice, cp_model.IntVar]] = field(default_factory=dict)
+    private: dict[tuple[int, int], list[ClaimAssignment]] = field(default_factory=dict)
+    common: dict[tuple[str, int], tuple[ClaimAssignment, cp_model.IntVar]] = field(default_factory=dict)
     released: dict[str, cp_model.IntVar] = field(default_factory=dict)
 
-    def choices(self) -> list[Choice]:
+    def assignments(self) -> list[ClaimAssignment]:
         """Return all choices."""
-        return [c for many in self.private.values() for c in many] + [c for c, _ in self.common.values()]
+        return [c for assignments in self.private.values() for c in assignments] + [
+            c for c, _ in self.common.values()
+        ]
 
-    def deciding(self) -> list[cp_model.IntVar]:
+    def decision_variables(self) -> list[cp_model.IntVar]:
         """Return the variables that determine which claim has which devices, each once."""
-        found = [variable for choice in self.choices() for variable in choice.variables()]
-        found += [literal for _, literal in self.common.values()] + list(self.released.values())
-        return list({variable.index: variable for variable in found}.values())
+        variables = [variable for assignment in self.assignments() for variable in assignment.variables()]
+        variables += [literal for _, literal in self.common.values()] + list(self.released.values())
+        return list({variable.index: variable for variable in variables}.values())
 
 
 def device_variables(ctx: Context) -> DeviceVariables | None:
     """Return the variables of devices, or None if the model has none."""
-    found = ctx.extras.get(names.DYNAMIC_RESOURCES)
-    return found if isinstance(found, DeviceVariables) else None
+    variables = ctx.extras.get(names.DYNAMIC_RESOURCES)
+    return variables if isinstance(variables, DeviceVariables) else None

@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools
     from ..device_problem import DeviceProblem
     from ..problem import PodClass, Problem
-    from .tree import Claim
+    from .tree import DomainOption
 
 # Requests of one resource by which whole pods are counted in each domain, the largest first.
-_MOST_SIZES: Final = 12
+_MAX_SIZES: Final = 12
 
 
-class Newcomers(NamedTuple):
+class PlacedPods(NamedTuple):
     """Pods of a class placed in a domain: `unit` times a variable that is at most `upper`."""
 
     cls: PodClass
@@ -33,80 +33,84 @@ class Newcomers(NamedTuple):
     unit: int
 
 
-class Room:
+class DomainCapacity:
     """Adds domain capacity constraints to a model."""
 
     def __init__(self, problem: Problem, model: cp_model.CpModel) -> None:
         self._problem = problem
         self._model = model
 
-    def add(self, nodes: Bools, newcomers: Sequence[Newcomers], label: str, claims: Sequence[Claim]) -> None:
+    def add(
+        self, nodes: Bools, placed: Sequence[PlacedPods], label: str, options: Sequence[DomainOption]
+    ) -> None:
         """Bound the pods placed on some nodes, bool[N], in total and for each claim to these nodes."""
         problem = self._problem
         free, slots = np.maximum(problem.most_free, 0)[:, nodes], np.maximum(problem.most_slots, 0)
-        rows = [([int(each.cls.bounded) for each in newcomers], int(slots[nodes].sum()))]
+        rows = [([int(pods.cls.bounded) for pods in placed], int(slots[nodes].sum()))]
         for r in range(len(problem.cluster.resources)):
-            if any(r in each.cls.served for each in newcomers):
+            if any(r in pods.cls.served for pods in placed):
                 continue
-            asked = [int(each.cls.request[r]) for each in newcomers]
-            rows.append((asked, int(free[r].sum())))
-            for size in sorted({amount for amount in asked if amount}, reverse=True)[:_MOST_SIZES]:
-                rows.append(([amount // size for amount in asked], int((free[r] // size).sum())))
-        most = [each.upper * each.unit for each in newcomers]
+            requests = [int(pods.cls.request[r]) for pods in placed]
+            rows.append((requests, int(free[r].sum())))
+            for size in sorted({amount for amount in requests if amount}, reverse=True)[:_MAX_SIZES]:
+                rows.append(([amount // size for amount in requests], int((free[r] // size).sum())))
+        max_pods = [pods.upper * pods.unit for pods in placed]
         for amounts, bound in rows:
-            if sum(map(mul, amounts, most)) <= bound:
+            if sum(map(mul, amounts, max_pods)) <= bound:
                 continue
-            taken = Terms()
-            for amount, each in zip(amounts, newcomers, strict=True):
-                taken.add(each.variable, each.upper, amount * each.unit)
-            self._at_most(taken, bound, label)
-            for claim in claims:
-                self._claimed(claim, newcomers, amounts, bound, label)
+            usage = Terms()
+            for amount, pods in zip(amounts, placed, strict=True):
+                usage.add(pods.variable, pods.upper, amount * pods.unit)
+            self._at_most(usage, bound, label)
+            for option in options:
+                self._limit_by_choice(option, placed, amounts, bound, label)
         if problem.devices is not None:
-            self._devices(problem.devices, nodes, newcomers, label)
+            self._limit_devices(problem.devices, nodes, placed, label)
 
-    def _claimed(
-        self, claim: Claim, newcomers: Sequence[Newcomers], amounts: list[int], bound: int, label: str
+    def _limit_by_choice(
+        self, option: DomainOption, placed: Sequence[PlacedPods], amounts: list[int], bound: int, label: str
     ) -> None:
         """Bound the usage of a claim's members by the capacity if the domain is theirs, else by 0."""
-        taken = Terms()
-        for amount, each in zip(amounts, newcomers, strict=True):
-            if amount and each.cls.pod in claim.members:
-                taken.add(each.variable, each.upper, amount * each.unit)
-        if taken.high > bound:
-            self._at_most(taken.add(claim.literal, 1, -bound), 0, f"claimed[{label}]")
+        usage = Terms()
+        for amount, pods in zip(amounts, placed, strict=True):
+            if amount and pods.cls.pod in option.members:
+                usage.add(pods.variable, pods.upper, amount * pods.unit)
+        if usage.high > bound:
+            self._at_most(usage.add(option.literal, 1, -bound), 0, f"claimed[{label}]")
 
-    def _at_most(self, taken: Terms, bound: int, label: str) -> None:
-        add_at_most(self._model, taken.coefficients, taken.variables, taken.uppers, bound, name=label)
+    def _at_most(self, usage: Terms, bound: int, label: str) -> None:
+        add_at_most(self._model, usage.coefficients, usage.variables, usage.uppers, bound, name=label)
 
-    def _devices(
-        self, devices: DeviceProblem, nodes: Bools, newcomers: Sequence[Newcomers], label: str
+    def _limit_devices(
+        self, devices: DeviceProblem, nodes: Bools, placed: Sequence[PlacedPods], label: str
     ) -> None:
         """Count devices over the domain: for each set that a want may have, all wants within it."""
-        wanted: dict[frozenset[int], Terms] = {}
-        for each in newcomers:
-            for ids, count in _exact_wants(devices, each.cls, nodes):
-                wanted.setdefault(ids, Terms()).add(each.variable, each.upper, count * each.unit)
-        for ids in wanted:
+        demand: dict[frozenset[int], Terms] = {}
+        for pods in placed:
+            for ids, count in _exact_requests(devices, pods.cls, nodes):
+                demand.setdefault(ids, Terms()).add(pods.variable, pods.upper, count * pods.unit)
+        for ids in demand:
             within = Terms()
-            for other, terms in wanted.items():
+            for other, terms in demand.items():
                 if other <= ids:
                     within.extend(terms)
             self._at_most(within, len(ids), f"devices[{label}]")
 
 
-def _exact_wants(devices: DeviceProblem, cls: PodClass, nodes: Bools) -> list[tuple[frozenset[int], int]]:
+def _exact_requests(devices: DeviceProblem, cls: PodClass, nodes: Bools) -> list[tuple[frozenset[int], int]]:
     """Return the devices of the domain that each exact want of a class may have, and how many it takes."""
-    found: list[tuple[frozenset[int], int]] = []
-    where = np.flatnonzero(nodes & cls.mask).tolist()
+    requests: list[tuple[frozenset[int], int]] = []
+    node_list = np.flatnonzero(nodes & cls.mask).tolist()
     for key in devices.private.get(cls.pod, ()):
         for request in devices.spec(key).requests:
-            want = request.wants[0]
-            if len(request.wants) > 1 or want.admin or want.all_devices:
+            alternative = request.alternatives[0]
+            if len(request.alternatives) > 1 or alternative.admin or alternative.all_devices:
                 continue
-            options = [option for node in where for option in devices.options(want, node)]
+            options = [option for node in node_list for option in devices.options(alternative, node)]
             if any(kind.shared for kind, _ in options):
                 continue
-            ids = frozenset(d.number for kind, there in options if devices.may_be_free(kind) for d in there)
-            found.append((ids, want.count))
-    return found
+            ids = frozenset(
+                d.number for kind, kind_devices in options if devices.may_be_free(kind) for d in kind_devices
+            )
+            requests.append((ids, alternative.count))
+    return requests

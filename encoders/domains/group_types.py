@@ -61,19 +61,19 @@ class GroupType:
         return self.first.quorum - len(self.first.running)
 
     @property
-    def whole(self) -> bool:
+    def is_atomic(self) -> bool:
         """Whether each group is placed with all its pending members or with none."""
         return len(self.classes) == 1 and self.classes[0].size == self.missing
 
 
-def asking(problem: Problem) -> dict[int, list[PodClass]]:
+def pending_group_classes(problem: Problem) -> dict[int, list[PodClass]]:
     """Return the classes of the constrained groups with pending members, by group index."""
-    found = {
+    classes_by_group = {
         group.index: classes_of(problem, group)
         for group in groups(problem.cluster)
         if group.waits is None and group.pending and (group.constrained or above(problem.cluster, group))
     }
-    return {index: classes for index, classes in found.items() if classes}
+    return {index: classes for index, classes in classes_by_group.items() if classes}
 
 
 def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> list[GroupType]:
@@ -88,25 +88,25 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
     """
     cluster = problem.cluster
     shapes = _Shapes(problem, within)
-    found: dict[Hashable, GroupType] = {}
-    for index, classes in asking(problem).items():
+    types: dict[Hashable, GroupType] = {}
+    for index, classes in pending_group_classes(problem).items():
         group, parents = groups(cluster)[index], above(cluster, groups(cluster)[index])
         chooser = next((item for item in parents if item.index in choosing), None)
         ordered = sorted(((shapes.of(cls), cls) for cls in classes), key=lambda pair: pair[0])
-        name = (
+        type_key = (
             index if group.running else (),
             group.quorum,
-            frozenset(key for each in (group, *parents) for key in each.topology_keys),
+            frozenset(key for ancestor in (group, *parents) for key in ancestor.topology_keys),
             None if chooser is None else chooser.index,
             tuple(shape for shape, _ in ordered),
         )
-        known = found.get(name)
-        if known is None:
-            ours = tuple(cls for _, cls in ordered)
-            found[name] = GroupType((group,), ours, chooser)
+        existing = types.get(type_key)
+        if existing is None:
+            member_classes = tuple(cls for _, cls in ordered)
+            types[type_key] = GroupType((group,), member_classes, chooser)
         else:
-            found[name] = GroupType((*known.groups, group), known.classes, chooser)
-    return list(found.values())
+            types[type_key] = GroupType((*existing.groups, group), existing.classes, chooser)
+    return list(types.values())
 
 
 class _Shapes:
@@ -120,10 +120,10 @@ class _Shapes:
 
     def of(self, cls: PodClass) -> int:
         """Return the number of a class's shape."""
-        name = self._name(cls) if self._looks_at_room_alone(cls) else cls.index
-        return self._numbers.setdefault(name, len(self._numbers))
+        key = self._shape_key(cls) if self._needs_only_capacity(cls) else cls.index
+        return self._numbers.setdefault(key, len(self._numbers))
 
-    def _looks_at_room_alone(self, cls: PodClass) -> bool:
+    def _needs_only_capacity(self, cls: PodClass) -> bool:
         info = self._problem.cluster.pods[cls.pod]
         return not (
             info.ports
@@ -132,7 +132,7 @@ class _Shapes:
             or any(pod in self._uses.pods for pod in cls.pods)
         )
 
-    def _name(self, cls: PodClass) -> Hashable:
+    def _shape_key(self, cls: PodClass) -> Hashable:
         return (
             self._problem.cluster.pods[cls.pod].scheduler,
             cls.size,

@@ -40,9 +40,17 @@ from ...framework.rules.composites import above
 from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains
 from ..terms import Terms
-from .capacity import Newcomers, Room
-from .group_types import asking, group_types
-from .tree import Claim, Count, Standing, TreeRows, domains_to_choose, may_take, roots_of
+from .capacity import DomainCapacity, PlacedPods
+from .group_types import group_types, pending_group_classes
+from .tree import (
+    DomainCount,
+    DomainOption,
+    ScheduledChildren,
+    TreeRows,
+    domains_to_choose,
+    may_use_domain,
+    roots_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -65,7 +73,7 @@ class DomainMaster:
     types : list of GroupType
     counts : dict
         (type, domain) -> how many of the type are in the domain.
-    standing : dict
+    scheduled : dict
         (type, parent CompositePodGroup or None) -> the number of scheduled groups.
     grouped : dict
         Priority -> placed group members.
@@ -79,15 +87,17 @@ class DomainMaster:
     model: cp_model.CpModel
     within: Bools
     types: list[GroupType]
-    counts: dict[tuple[int, int], Count] = field(default_factory=dict)
-    standing: dict[tuple[int, int | None], Standing] = field(default_factory=dict)
+    counts: dict[tuple[int, int], DomainCount] = field(default_factory=dict)
+    scheduled: dict[tuple[int, int | None], ScheduledChildren] = field(default_factory=dict)
     grouped: dict[int, Terms] = field(default_factory=dict)
     single: dict[int, int] = field(default_factory=dict)
-    arrivals: list[tuple[Bools, list[Newcomers]]] = field(default_factory=list)
+    arrivals: list[tuple[Bools, list[PlacedPods]]] = field(default_factory=list)
     _type_of: dict[int, int] = field(init=False)
 
     def __post_init__(self) -> None:
-        self._type_of = {group.index: t for t, kind in enumerate(self.types) for group in kind.groups}
+        self._type_of = {
+            group.index: t for t, group_type in enumerate(self.types) for group in group_type.groups
+        }
 
     def nodes(self, group: int, domain: int) -> Bools:
         """Return the nodes of a domain that a group may take, bool[N]."""
@@ -95,8 +105,8 @@ class DomainMaster:
 
     def chosen(self, solver: cp_model.CpSolver) -> list[tuple[int, int]]:
         """Return the (group, domain) pairs of a solution, the first of a type in the first of its domains."""
-        found: list[tuple[int, int]] = []
-        for t, kind in enumerate(self.types):
+        assignment: list[tuple[int, int]] = []
+        for t, group_type in enumerate(self.types):
             domains = [
                 domain
                 for (other, domain), count in self.counts.items()
@@ -105,11 +115,11 @@ class DomainMaster:
             ]
             groups = [
                 index
-                for parent, those in _by_parent(self.problem, kind).items()
-                for index in islice(those, solver.value(self.standing[t, parent].variable))
+                for parent, siblings in _by_parent(self.problem, group_type).items()
+                for index in islice(siblings, solver.value(self.scheduled[t, parent].variable))
             ]
-            found += zip(groups, domains, strict=True)
-        return found
+            assignment += zip(groups, domains, strict=True)
+        return assignment
 
     def refine(self) -> None:
         """Distribute the pods of overlapping domains, such as blocks and racks, over their intersections.
@@ -120,30 +130,30 @@ class DomainMaster:
         if not arrivals or np.sum([nodes for nodes, _ in arrivals], axis=0).max() <= 1:
             return
         cell_of = np.unique([nodes for nodes, _ in arrivals], axis=1, return_inverse=True)[1].reshape(-1)
-        inside: dict[int, list[Newcomers]] = {}
-        for nodes, newcomers in arrivals:
+        inside: dict[int, list[PlacedPods]] = {}
+        for nodes, placed in arrivals:
             cells = np.unique(cell_of[nodes]).tolist()
-            shapes: dict[object, list[Newcomers]] = {}
-            for each in newcomers:
-                cls = each.cls
+            shapes: dict[object, list[PlacedPods]] = {}
+            for pods in placed:
+                cls = pods.cls
                 claims = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
-                shapes.setdefault(cls.index if claims else (cls.bounded, *cls.request), []).append(each)
-            for alike in shapes.values():
-                most = sum(each.upper * each.unit for each in alike)
-                parts = [self.model.new_int_var(0, most, "") for _ in cells]
-                self.model.add(sum(parts) == sum(each.variable * each.unit for each in alike))
+                shapes.setdefault(cls.index if claims else (cls.bounded, *cls.request), []).append(pods)
+            for equivalent in shapes.values():
+                max_pods = sum(pods.upper * pods.unit for pods in equivalent)
+                parts = [self.model.new_int_var(0, max_pods, "") for _ in cells]
+                self.model.add(sum(parts) == sum(pods.variable * pods.unit for pods in equivalent))
                 for cell, part in zip(cells, parts, strict=True):
-                    inside.setdefault(cell, []).append(Newcomers(alike[0].cls, part, most, 1))
-        for cell, newcomers in inside.items():
-            Room(self.problem, self.model).add(cell_of == cell, newcomers, f"cell-{cell}", ())
+                    inside.setdefault(cell, []).append(PlacedPods(equivalent[0].cls, part, max_pods, 1))
+        for cell, placed in inside.items():
+            DomainCapacity(self.problem, self.model).add(cell_of == cell, placed, f"cell-{cell}", ())
 
     def exclude(self, model: cp_model.CpModel, together: Sequence[tuple[int, int]]) -> None:
         """Forbid, in a copy of the model, that groups like these are in these domains at the same time."""
         literals = []
-        for (t, domain), least in Counter((self._type_of[g], domain) for g, domain in together).items():
+        for (t, domain), n_groups in Counter((self._type_of[g], domain) for g, domain in together).items():
             count = self.counts[t, domain]
             literal = model.new_bool_var(f"fewer[{t},{domain}]")
-            model.add(count.variable <= least - 1).only_enforce_if(literal)
+            model.add(count.variable <= n_groups - 1).only_enforce_if(literal)
             literals.append(literal)
         model.add_bool_or(literals)
 
@@ -157,11 +167,11 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
     is quicker to search than one combined model. Each is built on demand, those with the most free cpu first,
     because a plan is found sooner there.
     """
-    if not asking(problem):
+    if not pending_group_classes(problem):
         return []
     free = np.maximum(problem.free_now, 0)[CPU]
-    found = sorted(_alternatives(problem), key=lambda nodes: -int(free[nodes].sum()))
-    return [partial(domain_master, problem, nodes) for nodes in found]
+    regions = sorted(_alternatives(problem), key=lambda nodes: -int(free[nodes].sum()))
+    return [partial(domain_master, problem, nodes) for nodes in regions]
 
 
 def _alternatives(problem: Problem) -> list[Bools]:
@@ -169,16 +179,16 @@ def _alternatives(problem: Problem) -> list[Bools]:
 
     Of several that are above all groups the topmost with a key decides.
     """
-    cluster, mine = problem.cluster, asking(problem)
-    chains = [above(cluster, groups(cluster)[index]) for index in mine]
+    cluster, classes_by_group = problem.cluster, pending_group_classes(problem)
+    chains = [above(cluster, groups(cluster)[index]) for index in classes_by_group]
     common = set.intersection(*({item.index for item in chain} for chain in chains))
     keys = [item.topology_keys[0] for item in chains[0] if item.index in common and item.topology_keys]
     everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
     if not keys:
         return [everywhere]
     ids = cluster.domains(keys[-1]).ids
-    reach = np.any([cls.mask for classes in mine.values() for cls in classes], axis=0)
-    return [np.asarray(ids == domain) for domain in np.unique(ids[reach & (ids >= 0)])] or [everywhere]
+    reachable = np.any([cls.mask for classes in classes_by_group.values() for cls in classes], axis=0)
+    return [np.asarray(ids == domain) for domain in np.unique(ids[reachable & (ids >= 0)])] or [everywhere]
 
 
 def domain_master(problem: Problem, within: Bools) -> DomainMaster:
@@ -187,109 +197,111 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
 
     choices = domains_to_choose(problem, within)
     master = DomainMaster(problem, cp_model.CpModel(), within, group_types(problem, choices.keys(), within))
-    arrivals: dict[bytes, list[Newcomers]] = {}
+    arrivals: dict[bytes, list[PlacedPods]] = {}
     regions: dict[bytes, Bools] = {}
     for t in range(len(master.types)):
-        for nodes, found in _place(master, t):
-            arrivals.setdefault(nodes.tobytes(), []).extend(found)
+        for nodes, placed_pods in _place(master, t):
+            arrivals.setdefault(nodes.tobytes(), []).extend(placed_pods)
             regions.setdefault(nodes.tobytes(), nodes)
-    master.arrivals = [(regions[name], found) for name, found in arrivals.items()]
-    claims: dict[bytes, list[Claim]] = {}
-    for claim in _trees(master, choices):
-        regions.setdefault(claim.nodes.tobytes(), claim.nodes)
-        claims.setdefault(claim.nodes.tobytes(), []).append(claim)
-    room = Room(problem, master.model)
-    for number, (name, region) in enumerate(regions.items()):
-        parts = (found for key, found in arrivals.items() if not (regions[key] & ~region).any())
-        newcomers = [each for found in parts for each in found]
-        room.add(region, newcomers, f"region-{number}", claims.get(name, ()))
-    grouped = {cls.index for classes in asking(problem).values() for cls in classes}
+    master.arrivals = [(regions[region_key], placed_pods) for region_key, placed_pods in arrivals.items()]
+    options: dict[bytes, list[DomainOption]] = {}
+    for option in _trees(master, choices):
+        regions.setdefault(option.nodes.tobytes(), option.nodes)
+        options.setdefault(option.nodes.tobytes(), []).append(option)
+    capacity = DomainCapacity(problem, master.model)
+    for number, (region_key, region) in enumerate(regions.items()):
+        parts = (placed_pods for key, placed_pods in arrivals.items() if not (regions[key] & ~region).any())
+        placed = [pods for placed_pods in parts for pods in placed_pods]
+        capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
+    grouped = {cls.index for classes in pending_group_classes(problem).values() for cls in classes}
     for cls in problem.classes:
         if cls.index not in grouped:
-            most = cls.placeable
-            master.single[cls.priority] = master.single.get(cls.priority, 0) + most
+            max_pods = cls.placeable
+            master.single[cls.priority] = master.single.get(cls.priority, 0) + max_pods
     return master
 
 
-def _by_parent(problem: Problem, kind: GroupType) -> dict[int | None, list[int]]:
+def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list[int]]:
     """Return the groups of a type by the CompositePodGroup that they are children of, None for none."""
-    found: dict[int | None, list[int]] = {}
-    for group in kind.groups:
+    children: dict[int | None, list[int]] = {}
+    for group in group_type.groups:
         parents = above(problem.cluster, group)
-        found.setdefault(parents[0].index if parents else None, []).append(group.index)
-    return found
+        children.setdefault(parents[0].index if parents else None, []).append(group.index)
+    return children
 
 
-def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[Newcomers]]]:
+def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPods]]]:
     """Add a type's variables and their linking rows; yield its newly scheduled pods by domain.
 
     Groups that are placed completely or not at all need no member counts.
     """
-    problem, model, kind = master.problem, master.model, master.types[t]
-    key = kind.first.key
-    standing, counts = Terms(), Terms()
-    for parent, those in _by_parent(problem, kind).items():
-        variable = model.new_int_var(0, len(those), f"stand[{key},{parent}]")
-        staying = len(kind.first.running) >= kind.first.quorum
-        master.standing[t, parent] = Standing(variable, len(those), staying)
-        standing.add(variable, len(those))
-    placed = [Terms() for _ in kind.classes]
-    for domain, nodes in _domains(problem, kind, master.within):
-        most = [min(cls.size, int(cls.limit[nodes].sum())) for cls in kind.classes]
-        if sum(most) < kind.missing or not may_take(problem, kind.first, nodes):
+    problem, model, group_type = master.problem, master.model, master.types[t]
+    key = group_type.first.key
+    scheduled, counts = Terms(), Terms()
+    for parent, siblings in _by_parent(problem, group_type).items():
+        variable = model.new_int_var(0, len(siblings), f"stand[{key},{parent}]")
+        has_quorum = len(group_type.first.running) >= group_type.first.quorum
+        master.scheduled[t, parent] = ScheduledChildren(variable, len(siblings), has_quorum)
+        scheduled.add(variable, len(siblings))
+    placed = [Terms() for _ in group_type.classes]
+    for domain, nodes in _domains(problem, group_type, master.within):
+        max_pods = [min(cls.size, int(cls.limit[nodes].sum())) for cls in group_type.classes]
+        if sum(max_pods) < group_type.missing or not may_use_domain(problem, group_type.first, nodes):
             continue
-        count = Count(model.new_int_var(0, kind.size, f"count[{key},{domain}]"), kind.size, nodes)
+        count = DomainCount(
+            model.new_int_var(0, group_type.size, f"count[{key},{domain}]"), group_type.size, nodes
+        )
         master.counts[t, domain] = count
-        counts.add(count.variable, kind.size)
-        if kind.whole:
-            found = [Newcomers(kind.classes[0], count.variable, kind.size, kind.missing)]
+        counts.add(count.variable, group_type.size)
+        if group_type.is_atomic:
+            members = [PlacedPods(group_type.classes[0], count.variable, group_type.size, group_type.missing)]
         else:
-            found = list(_members(master, kind, count, most, f"{key},{domain}"))
-        for terms, each in zip(placed, found, strict=True):
-            terms.add(each.variable, each.upper, each.unit)
-        yield nodes, found
-    model.add(counts.expression() == standing.expression())
-    for terms, cls in zip(placed, kind.classes, strict=True):
+            members = list(_members(master, group_type, count, max_pods, f"{key},{domain}"))
+        for terms, pods in zip(placed, members, strict=True):
+            terms.add(pods.variable, pods.upper, pods.unit)
+        yield nodes, members
+    model.add(counts.expression() == scheduled.expression())
+    for terms, cls in zip(placed, group_type.classes, strict=True):
         # CP-SAT bounds the sum of all by this, which it does not see in the rows of single domains
-        model.add(terms.expression() <= cls.size * kind.size)
+        model.add(terms.expression() <= cls.size * group_type.size)
         master.grouped.setdefault(cls.priority, Terms()).extend(terms)
 
 
 def _members(
-    master: DomainMaster, kind: GroupType, count: Count, most: Sequence[int], label: str
-) -> Iterator[Newcomers]:
-    """Count the members placed in a domain; `most` limits each class of one group there."""
+    master: DomainMaster, group_type: GroupType, count: DomainCount, max_pods: Sequence[int], label: str
+) -> Iterator[PlacedPods]:
+    """Count the members placed in a domain; `max_pods` limits each class of one group there."""
     model = master.model
     present = Terms(constant=0)
-    for k, (cls, upper) in enumerate(zip(kind.classes, most, strict=True)):
-        variable = model.new_int_var(0, upper * kind.size, f"members[{label},{k}]")
+    for k, (cls, upper) in enumerate(zip(group_type.classes, max_pods, strict=True)):
+        variable = model.new_int_var(0, upper * group_type.size, f"members[{label},{k}]")
         model.add(variable <= upper * count.variable)
-        present.add(variable, upper * kind.size)
-        yield Newcomers(cls, variable, upper * kind.size, 1)
-    model.add(present.expression() >= kind.missing * count.variable)
+        present.add(variable, upper * group_type.size)
+        yield PlacedPods(cls, variable, upper * group_type.size, 1)
+    model.add(present.expression() >= group_type.missing * count.variable)
 
 
-def _domains(problem: Problem, kind: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
+def _domains(problem: Problem, group_type: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
     """Yield the domains that the pending pods of a type can reach, with their nodes."""
     cluster = problem.cluster
-    ids = joint_domains(cluster, kind.first, *above(cluster, kind.first))
-    reach = np.any([cls.limit > 0 for cls in kind.classes], axis=0)
-    for domain in np.unique(ids[reach & (ids >= 0) & within]).tolist():
+    ids = joint_domains(cluster, group_type.first, *above(cluster, group_type.first))
+    reachable = np.any([cls.limit > 0 for cls in group_type.classes], axis=0)
+    for domain in np.unique(ids[reachable & (ids >= 0) & within]).tolist():
         yield domain, np.asarray((ids == domain) & within)
 
 
-def _trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[Claim]:
+def _trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[DomainOption]:
     """Add the rows of all trees."""
-    counts: dict[int, list[Count]] = {}
-    standing: dict[int, list[Standing]] = {}
+    counts: dict[int, list[DomainCount]] = {}
+    scheduled: dict[int, list[ScheduledChildren]] = {}
     for (t, _), count in master.counts.items():
         chooser = master.types[t].chooser
         if chooser is not None:
             counts.setdefault(chooser.index, []).append(count)
-    for (_, parent), each in master.standing.items():
+    for (_, parent), children in master.scheduled.items():
         if parent is not None:
-            standing.setdefault(parent, []).append(each)
+            scheduled.setdefault(parent, []).append(children)
     rows = TreeRows(master.model, choices)
     for root in roots_of(master.problem):
-        rows.add(root, counts, standing)
-    return rows.claims
+        rows.add(root, counts, scheduled)
+    return rows.options

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ..problem import Problem
 
 
-class Count(NamedTuple):
+class DomainCount(NamedTuple):
     """How many groups, at most `upper`, of a type or of one CompositePodGroup, are in a domain (bool[N])."""
 
     variable: cp_model.IntVar
@@ -42,18 +42,18 @@ class Count(NamedTuple):
     nodes: Bools
 
 
-class Standing(NamedTuple):
+class ScheduledChildren(NamedTuple):
     """The number of a CompositePodGroup's scheduled children of one type, at most `upper`.
 
-    `staying` is true if they reach their quorum without new pods.
+    `has_quorum` is true if they reach their quorum without new pods.
     """
 
     variable: cp_model.IntVar
     upper: int
-    staying: bool
+    has_quorum: bool
 
 
-class Claim(NamedTuple):
+class DomainOption(NamedTuple):
     """A candidate domain of a CompositePodGroup, whose capacity its members can use only if it is chosen."""
 
     literal: cp_model.IntVar
@@ -74,32 +74,32 @@ def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]
     within : bool array (N,)
         The nodes that the model is about.
     """
-    found = {}
+    domains_by_group = {}
     for root in roots_of(problem):
-        for item in root.inner():
-            reach = _reach(problem, item) & within
-            domains = list(_domains(problem, item, reach)) if item.topology_keys else []
-            if item.topology_keys and not (len(domains) == 1 and not (reach & ~domains[0]).any()):
-                found[item.index] = [nodes & within for nodes in domains]
-    return found
+        for composite in root.inner():
+            reachable = _reachable_nodes(problem, composite) & within
+            domains = list(_domains(problem, composite, reachable)) if composite.topology_keys else []
+            if composite.topology_keys and not (len(domains) == 1 and not (reachable & ~domains[0]).any()):
+                domains_by_group[composite.index] = [nodes & within for nodes in domains]
+    return domains_by_group
 
 
-def may_take(problem: Problem, group: Group, nodes: Bools) -> bool:
+def may_use_domain(problem: Problem, group: Group, nodes: Bools) -> bool:
     """Whether all of a group's non-evictable running members are on the given nodes."""
     return all(nodes[problem.state.node_of[i]] for i in group.running if i in problem.staying_pods)
 
 
-def _reach(problem: Problem, item: Composite) -> Bools:
+def _reachable_nodes(problem: Problem, composite: Composite) -> Bools:
     """Return the nodes that a pending member below a CompositePodGroup may use."""
-    masks = [cls.mask for leaf in item.leaves() for cls in classes_of(problem, leaf)]
+    masks = [cls.mask for leaf in composite.leaves() for cls in classes_of(problem, leaf)]
     return np.any(masks, axis=0) if masks else np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
 
 
-def _domains(problem: Problem, item: Composite, reach: Bools) -> Iterator[Bools]:
-    ids = joint_domains(problem.cluster, item)
-    for domain in np.unique(ids[reach & (ids >= 0)]).tolist():
+def _domains(problem: Problem, composite: Composite, reachable: Bools) -> Iterator[Bools]:
+    ids = joint_domains(problem.cluster, composite)
+    for domain in np.unique(ids[reachable & (ids >= 0)]).tolist():
         nodes = np.asarray(ids == domain)
-        if may_take(problem, item, nodes):
+        if may_use_domain(problem, composite, nodes):
             yield nodes
 
 
@@ -108,20 +108,20 @@ class TreeRows:
 
     Attributes
     ----------
-    claims : list of Claim
+    options : list of DomainOption
         The domains in which a tree's groups share capacity.
     """
 
     def __init__(self, model: cp_model.CpModel, domains: Mapping[int, Sequence[Bools]]) -> None:
         self._model = model
         self._domains = domains
-        self.claims: list[Claim] = []
+        self.options: list[DomainOption] = []
 
     def add(
         self,
         root: Composite,
-        counts: Mapping[int, Sequence[Count]],
-        standing: Mapping[int, Sequence[Standing]],
+        counts: Mapping[int, Sequence[DomainCount]],
+        scheduled: Mapping[int, Sequence[ScheduledChildren]],
     ) -> None:
         """Add the rows of a tree.
 
@@ -130,52 +130,56 @@ class TreeRows:
         counts : mapping
             CompositePodGroup, by number, to the groups below that have it for the nearest one with a domain
             to choose.
-        standing : mapping
+        scheduled : mapping
             CompositePodGroup, by number, to the types among its children.
         """
-        self._stands(root, standing)
-        self._choose(root, counts)
+        self._add_quorum(root, scheduled)
+        self._add_domain_choice(root, counts)
 
-    def _stands(self, item: Composite, standing: Mapping[int, Sequence[Standing]]) -> Terms:
+    def _add_quorum(
+        self, composite: Composite, scheduled: Mapping[int, Sequence[ScheduledChildren]]
+    ) -> Terms:
         """Add the rows of a CompositePodGroup and all below it; return the literal for its quorum."""
         children = Terms()
-        for child in item.children:
+        for child in composite.children:
             if isinstance(child, Composite):
-                children.extend(self._stands(child, standing))
+                children.extend(self._add_quorum(child, scheduled))
             else:
                 children.constant += len(child.running) >= child.quorum
-        for each in standing.get(item.index, ()):
-            if not each.staying:
-                children.add(each.variable, each.upper)
-        stands = self._model.new_bool_var(f"stands[{item.key}]")
-        self._model.add(children.expression() >= item.needed_groups * stands)
-        for below in item.inner():
-            for each in standing.get(below.index, ()):
-                self._model.add(each.variable <= each.upper * stands)
-        return Terms().add(stands, 1)
+        for count in scheduled.get(composite.index, ()):
+            if not count.has_quorum:
+                children.add(count.variable, count.upper)
+        has_quorum = self._model.new_bool_var(f"stands[{composite.key}]")
+        self._model.add(children.expression() >= composite.needed_groups * has_quorum)
+        for below in composite.inner():
+            for count in scheduled.get(below.index, ()):
+                self._model.add(count.variable <= count.upper * has_quorum)
+        return Terms().add(has_quorum, 1)
 
-    def _choose(self, item: Composite, counts: Mapping[int, Sequence[Count]]) -> list[Count]:
+    def _add_domain_choice(
+        self, composite: Composite, counts: Mapping[int, Sequence[DomainCount]]
+    ) -> list[DomainCount]:
         """Add the domains of a CompositePodGroup and all below; return the choices tied to those above."""
         below = [
-            each
-            for child in item.children
+            count
+            for child in composite.children
             if isinstance(child, Composite)
-            for each in self._choose(child, counts)
+            for count in self._add_domain_choice(child, counts)
         ]
-        domains = self._domains.get(item.index)
+        domains = self._domains.get(composite.index)
         if domains is None:
             return below
-        mine = [
-            Count(self._model.new_bool_var(f"in[{item.key},{k}]"), 1, nodes)
+        choices = [
+            DomainCount(self._model.new_bool_var(f"in[{composite.key},{k}]"), 1, nodes)
             for k, nodes in enumerate(domains)
         ]
-        self._model.add_at_most_one(each.variable for each in mine)
-        for each in (*below, *counts.get(item.index, ())):
-            around = Terms()
-            for other in mine:
-                if (other.nodes & each.nodes).any():
-                    around.add(other.variable, 1, each.upper)
-            self._model.add(each.variable <= around.expression())
-        members = frozenset(item.pending)
-        self.claims += [Claim(each.variable, each.nodes, members) for each in mine]
-        return mine
+        self._model.add_at_most_one(count.variable for count in choices)
+        for count in (*below, *counts.get(composite.index, ())):
+            enclosing = Terms()
+            for other in choices:
+                if (other.nodes & count.nodes).any():
+                    enclosing.add(other.variable, 1, count.upper)
+            self._model.add(count.variable <= enclosing.expression())
+        members = frozenset(composite.pending)
+        self.options += [DomainOption(count.variable, count.nodes, members) for count in choices]
+        return choices

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 PREFERENCES: Mapping[str, Preference] = MappingProxyType(
     {
-        "scores": Preference(scores.encode, scores.ties),
+        "scores": Preference(scores.encode, scores.couplings),
         "pack": Preference(pack.encode),
         "spread": Preference(spread.encode),
     }

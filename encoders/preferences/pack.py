@@ -22,17 +22,17 @@ def encode(ctx: Context) -> None:
     """Register the tier `pack`."""
     problem = ctx.problem
     node_of = problem.state.node_of
-    kept = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
-    used = Terms(constant=int((kept > 0).sum()))
-    for node in checked(np.flatnonzero(kept == 0).tolist()):
+    n_fixed = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
+    used = Terms(constant=int((n_fixed > 0).sum()))
+    for node in checked(np.flatnonzero(n_fixed == 0).tolist()):
         victims = problem.victims_on.get(node, ())
         if not ctx.classes_on(node) and not victims:
             continue
         literal = ctx.model.new_bool_var(f"used[{problem.cluster.node_names[node]}]")
         for cls in ctx.classes_on(node):
-            lands = ctx.lands(cls, [node])
-            if lands is not None:
-                ctx.model.add_implication(lands, literal)
+            is_placed = ctx.lands(cls, [node])
+            if is_placed is not None:
+                ctx.model.add_implication(is_placed, literal)
         for v in victims:
             ctx.model.add(v.size * literal >= v.size - ctx.evictions[v.index])
         used.add(literal, 1)

@@ -24,18 +24,18 @@ def encode(ctx: Context) -> None:
     """Register the tier `spread`."""
     problem = ctx.problem
     node_of = problem.state.node_of
-    kept = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes).tolist()
-    load = Terms(constant=sum(k * k for k in kept))
-    for node, base in checked(enumerate(kept)):
+    n_fixed = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes).tolist()
+    load = Terms(constant=sum(k * k for k in n_fixed))
+    for node, base in checked(enumerate(n_fixed)):
         victims = problem.victims_on.get(node, ())
-        newcomers = ctx.placed(ctx.classes_on(node), [node])
-        most = newcomers.high + sum(v.size for v in victims)
+        placed = ctx.placed(ctx.classes_on(node), [node])
+        max_pods = placed.high + sum(v.size for v in victims)
         steps = Terms()
-        for k in range(most):
+        for k in range(max_pods):
             literal = ctx.model.new_bool_var(f"load[{problem.cluster.node_names[node]},{base + k + 1}]")
             steps.add(literal, 1)
             load.add(literal, 1, 2 * (base + k) + 1)
-        if most:
-            staying = Terms(constant=sum(v.size for v in victims)).extend(ctx.evicted(victims), -1)
-            ctx.model.add(steps.expression() >= newcomers.extend(staying).expression())
+        if max_pods:
+            remaining = Terms(constant=sum(v.size for v in victims)).extend(ctx.evicted(victims), -1)
+            ctx.model.add(steps.expression() >= placed.extend(remaining).expression())
     ctx.goal("spread", "min", load)

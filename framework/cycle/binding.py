@@ -32,7 +32,7 @@ NOT_ASSUMED: Final = "binding volumes: context deadline exceeded"
 NOT_CHOSEN: Final = "claim allocation not found for node"
 NOT_ALLOCATED: Final = "status.reservedFor: Forbidden: may not be specified when `allocated` is not set"
 
-_SPELLED: Final = {RESERVE: "Reserve", PRE_BIND: "PreBind"}
+_POINT_NAMES: Final = {RESERVE: "Reserve", PRE_BIND: "PreBind"}
 
 
 class Binding:
@@ -41,7 +41,7 @@ class Binding:
     def __init__(self, cluster: "Cluster", profile: Profile) -> None:
         self._cluster = cluster
         self._profile = profile
-        self._always = self._without_state()
+        self._missing_state_error = self._without_state()
         calls = profile.calls
         volumes, devices = names.VOLUME_BINDING, names.DYNAMIC_RESOURCES
         self._unassumed = calls(volumes, PRE_BIND) and not calls(volumes, RESERVE)
@@ -50,9 +50,13 @@ class Binding:
 
     def never(self, i: int) -> bool:
         """Whether pod i can never be bound, in any state."""
-        return self._always is not None or self._of_volumes(i) is not None or self._is_left_alone(i)
+        return (
+            self._missing_state_error is not None
+            or self._volume_error(i) is not None
+            or self._never_allocates(i)
+        )
 
-    def _is_left_alone(self, i: int) -> bool:
+    def _never_allocates(self, i: int) -> bool:
         """Whether no plugin will choose devices for a claim that has none."""
         index = device_index(self._cluster)
         if not (self._unchosen or self._unwritten) or index is None:
@@ -61,11 +65,14 @@ class Binding:
             claims = index.claims_of(i)
         except ClaimProblem:
             return True
-        return any(claim.key not in index.given and claim.key not in index.sought for claim in claims)
+        return any(
+            claim.key not in index.initial_allocations and claim.key not in index.allocatable_claims
+            for claim in claims
+        )
 
-    def refusal(self, state: "State", i: int) -> Status | None:
+    def error(self, state: "State", i: int) -> Status | None:
         """Return the error in which binding pod i ends; None if it is bound."""
-        return self._always or self._of_volumes(i) or self._of_claims(state, i)
+        return self._missing_state_error or self._volume_error(i) or self._claim_error(state, i)
 
     def _without_state(self) -> Status | None:
         """Return the error of every pod: a plugin finds no state."""
@@ -75,18 +82,18 @@ class Binding:
                     return _failed(point, name, NOT_FOUND)
         return None
 
-    def _of_volumes(self, i: int) -> Status | None:
+    def _volume_error(self, i: int) -> Status | None:
         """Return the error of claims that wait to be bound, although nothing was assumed for them."""
         if not self._unassumed:
             return None
         claims = claims_of(self._cluster).of(i)
-        looked_at = self._profile.calls(names.VOLUME_BINDING, FILTER) and claims is not None
-        if not looked_at:
+        filtered = self._profile.calls(names.VOLUME_BINDING, FILTER) and claims is not None
+        if not filtered:
             return _failed(PRE_BIND, names.VOLUME_BINDING, "no pod volumes found for node")
         assert claims is not None
         return _failed(PRE_BIND, names.VOLUME_BINDING, NOT_ASSUMED) if claims.unbound else None
 
-    def _of_claims(self, state: "State", i: int) -> Status | None:
+    def _claim_error(self, state: "State", i: int) -> Status | None:
         """Return the error of resource claims for which nothing was chosen."""
         if not (self._unchosen or self._unwritten) or state.claims is None:
             return None
@@ -105,4 +112,4 @@ class Binding:
 
 
 def _failed(point: str, plugin: str, text: str) -> Status:
-    return Status(Code.ERROR, plugin, (f'running {_SPELLED[point]} plugin "{plugin}": {text}',))
+    return Status(Code.ERROR, plugin, (f'running {_POINT_NAMES[point]} plugin "{plugin}": {text}',))

@@ -33,17 +33,17 @@ class EvictionAllowance:
     cluster : Cluster
     evictions, violations : int or None
         How many more there may be of each; None if that is not limited.
-    left : list of int
+    remaining : list of int
         The remaining disruptions of each budget, by `Budget.index`.
-    gone : set of int
+    evicted : set of int
         The victims counted so far.
     """
 
     cluster: "Cluster"
     evictions: int | None
     violations: int | None
-    left: list[int]
-    gone: set[int] = field(default_factory=set)
+    remaining: list[int]
+    evicted: set[int] = field(default_factory=set)
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "EvictionAllowance":
@@ -53,9 +53,9 @@ class EvictionAllowance:
 
     def copy(self) -> "EvictionAllowance":
         """Return an independent copy."""
-        return replace(self, left=list(self.left), gone=set(self.gone))
+        return replace(self, remaining=list(self.remaining), evicted=set(self.evicted))
 
-    def takes(self, victims: Iterable[int]) -> bool:
+    def allows(self, victims: Iterable[int]) -> bool:
         """Whether these further victims may be evicted; pods terminating in the input always may."""
         later = self.copy()
         later.spend(victims)
@@ -64,20 +64,20 @@ class EvictionAllowance:
     def spend(self, victims: Iterable[int]) -> None:
         """Evict victims, each once."""
         for j in victims:
-            if j in self.gone or self.cluster.pods[j].terminating:
+            if j in self.evicted or self.cluster.pods[j].terminating:
                 continue
-            self.gone.add(j)
+            self.evicted.add(j)
             charged = charged_budgets(self.cluster, j)
-            violates = any(self.left[b] <= 0 for b in charged)
+            violates = any(self.remaining[b] <= 0 for b in charged)
             if self.evictions is not None:
                 self.evictions -= 1
             if violates and self.violations is not None:
                 self.violations -= 1
             for b in () if violates else charged:
-                self.left[b] -= 1
+                self.remaining[b] -= 1
 
 
-class Ledger:
+class PdbTracker:
     """The budgets of one round.
 
     Attributes
@@ -126,14 +126,14 @@ class Ledger:
 
     def within_limits(self, victims: Iterable[int]) -> bool:
         """Whether the eviction limits allow these victims in addition to earlier ones."""
-        return self.allowance is None or self.allowance.takes(victims)
+        return self.allowance is None or self.allowance.allows(victims)
 
     def count(self, victims: Iterable[int]) -> None:
         """Count victims against the limits on evictions, each once."""
         if self.allowance is not None:
             self.allowance.spend(victims)
 
-    def trial(self) -> "Ledger":
+    def trial(self) -> "PdbTracker":
         """Return the same budgets for a trial whose victims count against the limits only there."""
         if self.allowance is None:
             return self

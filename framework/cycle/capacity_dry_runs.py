@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import Ledger
+    from .budget_ledger import PdbTracker
 
-_MOST_CLASSES: Final = 64
+_MAX_CLASSES: Final = 64
 """The number of classes whose runs are cached; the least recently used are dropped first."""
 
 _LATEST: Final = np.iinfo(np.int64).max
@@ -39,7 +39,7 @@ class Attempt(NamedTuple):
     state : State
     i : int
         The preemptor.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
     wanted : Wanted
         The preemptor's requests.
     victims : PotentialVictims
@@ -50,13 +50,13 @@ class Attempt(NamedTuple):
 
     state: "State"
     i: int
-    ledger: "Ledger"
+    pdb_tracker: "PdbTracker"
     wanted: Wanted
     victims: PotentialVictims
     capacities: tuple[NodeCapacity, ...] = ()
 
 
-class RoomRuns:
+class CapacityDryRuns:
     """The capacity-only dry runs of one preemptor class.
 
     Attributes
@@ -79,104 +79,106 @@ class RoomRuns:
         self.evicts: Bools = np.zeros(n_nodes, dtype=np.bool_)
         self.costs: Ints = np.zeros((len(CandidateCost._fields), n_nodes), dtype=np.int64)
 
-    def learn(self, attempt: Attempt, nodes: Ints, forced: Ints) -> None:
+    def update(self, attempt: Attempt, nodes: Ints, forced: Ints) -> None:
         """Compute the missing results for some nodes, given each one's forced victim or -1; int64[K] both."""
         log = attempt.state.nominations.dirty_nodes
         renominated = log.since(self._moment)
         self._versions[slice(None) if renominated is None else renominated] = 0
         self._moment = log.moment
-        attempt.victims.prepare(attempt.state, attempt.ledger, nodes)
+        attempt.victims.prepare(attempt.state, attempt.pdb_tracker, nodes)
         new = (self._versions[nodes] != attempt.victims.versions[nodes]) | (self._forced[nodes] != forced)
         nodes, forced = nodes[new], forced[new]
         if not nodes.size:
             return
-        self.fits[nodes], victims = _try(attempt, nodes, forced)
+        self.fits[nodes], victims = _dry_run(attempt, nodes, forced)
         self._versions[nodes] = attempt.victims.versions[nodes]
         self._forced[nodes] = forced
         self.evicts[nodes] = False
         if victims.pods.size:
-            self._weigh(attempt.state.cluster, nodes, victims)
+            self._record_costs(attempt.state.cluster, nodes, victims)
 
-    def _weigh(self, cluster: "Cluster", nodes: Ints, victims: VictimList) -> None:
+    def _record_costs(self, cluster: "Cluster", nodes: Ints, victims: VictimList) -> None:
         """Record the costs of some nodes."""
         importance = importance_of(cluster)
-        count = np.bincount(victims.at)
-        found = count.nonzero()[0]
-        first, nodes = victims.at.searchsorted(found), nodes[found]
+        count = np.bincount(victims.positions)
+        with_victims = count.nonzero()[0]
+        first, nodes = victims.positions.searchsorted(with_victims), nodes[with_victims]
         priorities = importance.priorities[victims.pods]
         highest = np.maximum.reduceat(priorities, first)
         starts = np.where(
-            priorities == highest.repeat(count[found]), importance.starts[victims.pods], _LATEST
+            priorities == highest.repeat(count[with_victims]), importance.starts[victims.pods], _LATEST
         )
         self.evicts[nodes] = True
         self.costs[:, nodes] = (
-            np.add.reduceat(victims.breaks, first, dtype=np.int64),
+            np.add.reduceat(victims.violates, first, dtype=np.int64),
             highest,
             np.add.reduceat(priorities + OFFSET, first),
-            count[found],
+            count[with_victims],
             -np.minimum.reduceat(starts, first),
             cluster.name_ranks[nodes],
         )
 
 
-class RoomRunsByClass:
+class CapacityDryRunsByClass:
     """The runs of the classes that have preempted last."""
 
-    __slots__ = ("_kept",)
+    __slots__ = ("_cached",)
 
     def __init__(self) -> None:
-        self._kept: dict[Hashable, RoomRuns] = {}
+        self._cached: dict[Hashable, CapacityDryRuns] = {}
 
-    def of(self, attempt: Attempt, *, forcing: bool) -> RoomRuns:
+    def of(self, attempt: Attempt, *, forcing: bool) -> CapacityDryRuns:
         """Return the runs of equivalent preemptors; new ones if its own nomination does not count for it.
 
         A class that is `forcing` victims out has its own, so that it does not invalidate those of others. So
         does one with other capacities than resources.
         """
-        cluster, wanted = attempt.state.cluster, attempt.wanted
+        cluster, requests = attempt.state.cluster, attempt.wanted
         if attempt.i in attempt.state.nominated:
-            return RoomRuns(cluster.n_nodes)
+            return CapacityDryRuns(cluster.n_nodes)
         info = cluster.pods[attempt.i]
         key = (
             info.priority,
-            tuple(wanted.rows),
-            tuple(wanted.amounts),
+            tuple(requests.rows),
+            tuple(requests.amounts),
             info.cls if forcing or attempt.capacities else None,
         )
-        runs = self._kept.pop(key, None) or RoomRuns(cluster.n_nodes)
-        if len(self._kept) >= _MOST_CLASSES:
-            del self._kept[next(iter(self._kept))]
-        self._kept[key] = runs
+        runs = self._cached.pop(key, None) or CapacityDryRuns(cluster.n_nodes)
+        if len(self._cached) >= _MAX_CLASSES:
+            del self._cached[next(iter(self._cached))]
+        self._cached[key] = runs
         return runs
 
 
-def _try(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:
+def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:
     """Remove all evictable pods from some nodes, then reprieve as many as possible.
 
     Returns
     -------
     fits : bool[K]
-        As that of `RoomRuns`.
+        As that of `CapacityDryRuns`.
     victims : VictimList
         Those of the nodes that fit.
     """
-    wanted, freed = attempt.wanted, attempt.victims.evictable_usage
+    requests, freed = attempt.wanted, attempt.victims.evictable_usage
     listed = attempt.victims.on(nodes)
-    pods, at = listed.pods, listed.at
-    usage = np.ones((len(wanted.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
-    usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[wanted.at]
+    pods, positions = listed.pods, listed.positions
+    usage = np.ones((len(requests.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
+    usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[requests.at]
     spare = spare_capacity(attempt, freed, nodes)
     for capacity in attempt.capacities:
-        taken = capacity.usage[pods][None]
-        usage = np.concatenate((usage, taken))
-        spare = np.concatenate((spare, capacity.spare[nodes] + _sums(taken, at, len(nodes))))
-    is_forced = pods == forced[at]
+        amounts = capacity.usage[pods][None]
+        usage = np.concatenate((usage, amounts))
+        spare = np.concatenate(
+            (spare, capacity.spare[nodes] + _sum_by_position(amounts, positions, len(nodes)))
+        )
+    is_forced = pods == forced[positions]
     usable = forced < 0
-    usable[at[is_forced]] = True  # a forced victim may be protected
+    usable[positions[is_forced]] = True  # a forced victim may be protected
     fits: Bools = usable & (freed[-1, nodes] > 0) & (spare >= 0).all(axis=0)
-    gone = fits[at]
-    _put_back(gone, (gone & ~is_forced).nonzero()[0], at, usage, spare)
-    return fits, VictimList(pods[gone], at[gone], listed.breaks[gone])
+    is_victim = fits[positions]
+    _reprieve(is_victim, (is_victim & ~is_forced).nonzero()[0], positions, usage, spare)
+    return fits, VictimList(pods[is_victim], positions[is_victim], listed.violates[is_victim])
 
 
 def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: bool = True) -> Ints:
@@ -191,54 +193,56 @@ def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: boo
     nominated : bool
         Whether the nominated pods take their share.
     """
-    state, wanted = attempt.state, attempt.wanted
-    free = block(state.cluster.allocatable, wanted.at, nodes) - block(state.requested, wanted.at, nodes)
-    free += block(freed, wanted.at, nodes)
+    state, requests = attempt.state, attempt.wanted
+    free = block(state.cluster.allocatable, requests.at, nodes) - block(state.requested, requests.at, nodes)
+    free += block(freed, requests.at, nodes)
     slots = state.cluster.allowed_pods[nodes] - state.pod_count[nodes] + freed[-1].take(nodes)
     if nominated and state.nominated:
         expected = state.nominations.expected(attempt.i)
-        free -= block(expected.usage, wanted.at, nodes)
+        free -= block(expected.usage, requests.at, nodes)
         slots -= expected.count[nodes]
-    return np.concatenate((free - wanted.need, slots[None] - 1))
+    return np.concatenate((free - requests.need, slots[None] - 1))
 
 
-def _running(values: Ints) -> Ints:
+def _prefix_sums(values: Ints) -> Ints:
     """Return the sums of the first 0 to M columns of int64[R, M]."""
-    sums = np.zeros((len(values), values.shape[1] + 1), dtype=np.int64)
-    values.cumsum(axis=1, out=sums[:, 1:])
-    return sums
+    totals = np.zeros((len(values), values.shape[1] + 1), dtype=np.int64)
+    values.cumsum(axis=1, out=totals[:, 1:])
+    return totals
 
 
-def _sums(values: Ints, at: Ints, size: int) -> Ints:
-    """Add up values (int64[R, M]) by place, where `at` ascends; exact, unlike bincount with weights."""
-    edges = _running(values).take(at.searchsorted(np.arange(size + 1)), axis=1)
+def _sum_by_position(values: Ints, positions: Ints, size: int) -> Ints:
+    """Add up values (int64[R, M]) by place, where `positions` ascends; exact, unlike bincount with weights."""
+    edges = _prefix_sums(values).take(positions.searchsorted(np.arange(size + 1)), axis=1)
     return edges[:, 1:] - edges[:, :-1]
 
 
-def _put_back(gone: Bools, waiting: Ints, at: Ints, usage: Ints, spare: Ints) -> None:
+def _reprieve(is_victim: Bools, candidates: Ints, positions: Ints, usage: Ints, spare: Ints) -> None:
     """Reprieve pods in turn if the preemptor still fits.
 
     Each step drops the pods that no longer fit, then reprieves the longest prefix that fits on each node.
 
     Parameters
     ----------
-    gone : bool[M]
+    is_victim : bool[M]
         Cleared for the reprieved pods.
-    waiting : int64[W]
+    candidates : int64[W]
         The pods that may be reprieved, by node and then in turn.
-    at : int64[M]
+    positions : int64[M]
     usage : int64[R, M]
     spare : int64[R, K]
         The capacity left after removing all pods and placing the preemptor; changed.
     """
     while True:
-        waiting = waiting[(usage.take(waiting, axis=1) <= spare.take(at[waiting], axis=1)).all(axis=0)]
-        if not waiting.size:
+        candidates = candidates[
+            (usage.take(candidates, axis=1) <= spare.take(positions[candidates], axis=1)).all(axis=0)
+        ]
+        if not candidates.size:
             return
-        here, taken = at[waiting], usage.take(waiting, axis=1)
-        sums = _running(taken)
-        prefixes = sums[:, 1:] - sums.take(here.searchsorted(here), axis=1)
-        stays = (prefixes <= spare.take(here, axis=1)).all(axis=0)
-        spare -= _sums(taken * stays, here, spare.shape[1])
-        gone[waiting[stays]] = False
-        waiting = waiting[~stays]
+        node_positions, amounts = positions[candidates], usage.take(candidates, axis=1)
+        totals = _prefix_sums(amounts)
+        prefixes = totals[:, 1:] - totals.take(node_positions.searchsorted(node_positions), axis=1)
+        reprieved = (prefixes <= spare.take(node_positions, axis=1)).all(axis=0)
+        spare -= _sum_by_position(amounts * reprieved, node_positions, spare.shape[1])
+        is_victim[candidates[reprieved]] = False
+        candidates = candidates[~reprieved]

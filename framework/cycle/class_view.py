@@ -14,22 +14,22 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Status
 from ..plugins import LocalFilter, Plugin, Scope, ScorePlugin
 from ..state.dirty_nodes import NEVER, DirtyNodes
-from .load_cache import Answers, Loads, Points
+from .load_cache import LoadCache, NodeResults, Points
 
 if TYPE_CHECKING:
     from ..definitions.profile import Profile
     from ..state.state import State
     from .cycle_state import CycleState
 
-_MOST_BYTES: Final = 2**26
+_MAX_BYTES: Final = 2**26
 """Memory limit for all views of one framework; the least recently used are dropped first."""
 
-_BYTES_OF_A_NODE: Final = 17
+_BYTES_PER_NODE: Final = 17
 
 _LAST: Final = np.iinfo(np.int64).min
 """Behind every node."""
 
-_FEW: Final = 64
+_MAX_SINGLE_NODES: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
 
 
@@ -114,15 +114,15 @@ class ClassView:
 
     __slots__ = (
         "_base",
-        "_base_at",
+        "_base_view",
         "_by_load",
-        "_fixed_open",
-        "_fixed_open_at",
         "_local",
         "_moment",
         "_n_nodes",
-        "_order_at",
-        "_recast",
+        "_node_change_moment",
+        "_order_view",
+        "_static_mask",
+        "_static_mask_view",
         "error",
         "key",
         "order",
@@ -135,73 +135,78 @@ class ClassView:
         fixed = static.of(cycle.pod)
         self._base = fixed.ranking
         n_nodes = self._n_nodes = len(self._base)
-        self._moment = self._recast = NEVER
-        self._fixed_open: Bools = np.ones(n_nodes, dtype=np.bool_)
+        self._moment = self._node_change_moment = NEVER
+        self._static_mask: Bools = np.ones(n_nodes, dtype=np.bool_)
         self._local: list[tuple[ScorePlugin, Any, int]] = []
         self.relative: list[ScorePlugin] = []
         self.error: Status | None = None
         for scorer in scorers:
             if scorer.scope is not Scope.NODE:
-                self._sort_in(scorer, profile.weights[scorer.name], cycle.pod, static.nodes)
+                self._classify_scorer(scorer, profile.weights[scorer.name], cycle.pod, static.nodes)
             elif scorer in fixed.relative:
                 self.relative.append(scorer)
             else:
                 self.error = self.error or fixed.errors.get(scorer)
-        asked: list[tuple[Plugin, Any]] = [*_local_filters(cycle), *((s, data) for s, data, _ in self._local)]
-        self._by_load = all(plugin.by_load(data) for plugin, data in asked)
+        local_plugins: list[tuple[Plugin, Any]] = [
+            *_local_filters(cycle),
+            *((s, data) for s, data, _ in self._local),
+        ]
+        self._by_load = all(plugin.by_load(data) for plugin, data in local_plugins)
         # Built-in plugins cache the data of these scopes for the framework's lifetime, and share equal data.
         inputs = [
             (plugin, id(data))
-            for plugin, data in (*cycle.entries, *asked)
+            for plugin, data in (*cycle.entries, *local_plugins)
             if plugin.scope is not Scope.CLUSTER
         ]
-        shared = self._by_load and all(plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *asked))
+        shared = self._by_load and all(
+            plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins)
+        )
         self.key = (fixed.key, id(cycle.outside), self.error, *self.relative, *inputs) if shared else None
         self.order: Ints = self._base.copy()
         # Of few nodes, plain numbers are faster than arrays, and views of memory give and take them.
-        self._fixed_open_at = self._fixed_open.data
-        self._base_at = self._base.data
-        self._order_at = self.order.data
+        self._static_mask_view = self._static_mask.data
+        self._base_view = self._base.data
+        self._order_view = self.order.data
 
     @property
     def open(self) -> Bools:
         """The nodes that pass every node-local filter; bool[N]."""
-        found: Bools = self.order != _LAST
-        return found
+        mask: Bools = self.order != _LAST
+        return mask
 
-    def _sort_in(self, plugin: ScorePlugin, weight: int, i: int, everywhere: Ints) -> None:
+    def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
         """Classify a scorer that depends on pods."""
         if plugin.is_relative:
             if plugin.may_prefer(i):
                 self.relative.append(plugin)
             return
-        data = plugin.pre_score(cast("State", None), i, everywhere)  # nothing outside CLUSTER reads the state
+        data = plugin.pre_score(cast("State", None), i, all_nodes)  # nothing outside CLUSTER reads the state
         if isinstance(data, Status):
             self.error = self.error or data
         elif data is not None:
             self._local.append((plugin, data, weight))
 
-    def _settle(self, cycle: "CycleState") -> None:
+    def _filter_static(self, cycle: "CycleState") -> None:
         """Run the node-local filters."""
-        passes = np.ones(len(self._fixed_open), dtype=np.bool_)
+        passes = np.ones(len(self._static_mask), dtype=np.bool_)
         if cycle.outside is not None:
             passes = ~cycle.outside
         for plugin, data in cycle.entries:
             if plugin.scope is Scope.NODE and np.count_nonzero(data):
                 passes &= data == 0
-        self._fixed_open[:] = passes
+        self._static_mask[:] = passes
         self.order[:] = _LAST
 
-    def _settle_some(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
+    def _refilter_static(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
         """Ask them about a few nodes."""
         verdicts = [data for plugin, data in cycle.entries if plugin.scope is Scope.NODE]
         for n in nodes:
             outside = cycle.outside is not None and cycle.outside[n]
-            self._fixed_open[n] = not outside and not any(data[n] for data in verdicts)
+            self._static_mask[n] = not outside and not any(data[n] for data in verdicts)
             self.order[n] = _LAST
 
     def refresh(
-        self, cls: int, cycle: "CycleState", state: "State", recast: DirtyNodes, loads: Loads
+        self, cls: int, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
     ) -> None:
         """Ask again about the nodes that have changed since the last time.
 
@@ -211,36 +216,38 @@ class ClassView:
         cycle : CycleState
         state : State
             The state, which logs the nodes whose pods have changed.
-        recast : DirtyNodes
+        changed_nodes : DirtyNodes
             Nodes that have changed themselves.
-        loads : Loads
+        loads : LoadCache
             Cache for results that depend only on a node's allocatable and requested resources.
         """
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
-        changed = recast.since(self._recast)
-        self._recast = recast.moment
+        changed = changed_nodes.since(self._node_change_moment)
+        self._node_change_moment = changed_nodes.moment
         if changed is None:
-            self._settle(cycle)
+            self._filter_static(cycle)
             dirty = None
         elif changed:
-            self._settle_some(cycle, set(changed))
+            self._refilter_static(cycle, set(changed))
             dirty = None if dirty is None else [*dirty, *changed]
         if dirty is None or len(dirty) * 4 > self._n_nodes:
-            nodes = self._fixed_open.nonzero()[0]
+            nodes = self._static_mask.nonzero()[0]
         else:
-            may = self._fixed_open_at
-            few = [n for n in set(dirty) if may[n]]
+            static_mask = self._static_mask_view
+            few = [n for n in set(dirty) if static_mask[n]]
             if not few:
                 return
-            if len(few) <= _FEW and self._by_load:
-                self._note(few, loads.answers(cls, state, few, lambda nodes: self._ask(cycle, state, nodes)))
+            if len(few) <= _MAX_SINGLE_NODES and self._by_load:
+                self._record(
+                    few, loads.points(cls, state, few, lambda nodes: self._evaluate(cycle, state, nodes))
+                )
                 return
             nodes = np.array(few, dtype=np.int64)
-        passes, points = self._ask(cycle, state, nodes)
+        passes, points = self._evaluate(cycle, state, nodes)
         self.order[nodes] = np.where(passes, self._base[nodes] + points * self._n_nodes, _LAST)
 
-    def _ask(self, cycle: "CycleState", state: "State", nodes: Ints) -> Answers:
+    def _evaluate(self, cycle: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the node-local filters, and score the nodes that pass."""
         passes = np.ones(len(nodes), dtype=np.bool_)
         for plugin, data in _local_filters(cycle) if len(nodes) else ():
@@ -250,22 +257,22 @@ class ClassView:
             points[passes] = sum(s.score(data, state, cycle.pod, passed) * w for s, data, w in self._local)
         return passes, points
 
-    def _note(self, nodes: Iterable[int], answers: Iterable[Points]) -> None:
+    def _record(self, nodes: Iterable[int], results: Iterable[Points]) -> None:
         """Record the results of a few nodes."""
         size = self._n_nodes
-        base, order = self._base_at, self._order_at
-        for n, points in zip(nodes, answers, strict=True):
+        base, order = self._base_view, self._order_view
+        for n, points in zip(nodes, results, strict=True):
             order[n] = _LAST if points is None else base[n] + points * size
 
     def points(self, nodes: Ints) -> Ints:
         """Return the sum of some open nodes' weighted scores that do not depend on other nodes; int64[K]."""
-        found: Ints = self.order[nodes] // self._n_nodes
-        return found
+        totals: Ints = self.order[nodes] // self._n_nodes
+        return totals
 
     def first(self) -> int | None:
         """Return the first of the open nodes in `order`, None if there is none."""
         n = int(self.order.argmax())
-        return n if self._order_at[n] != _LAST else None
+        return n if self._order_view[n] != _LAST else None
 
     def best(self, passed: Bools) -> int | None:
         """Return the first of some nodes (bool[N]) in `order`, None if there is none."""
@@ -281,19 +288,19 @@ class ClassViews:
     """The views of one framework. Classes with equal requests and static results share one."""
 
     __slots__ = (
+        "_changed_nodes",
         "_loads",
-        "_most",
+        "_max_views",
         "_number_of_class",
         "_number_of_key",
         "_profile",
-        "_recast",
         "_scorers",
         "_static",
         "_views",
     )
 
     def __init__(
-        self, scorers: list[ScorePlugin], profile: "Profile", name_ranks: Ints, most_bytes: int = _MOST_BYTES
+        self, scorers: list[ScorePlugin], profile: "Profile", name_ranks: Ints, max_bytes: int = _MAX_BYTES
     ) -> None:
         self._scorers = scorers
         self._profile = profile
@@ -302,17 +309,17 @@ class ClassViews:
         # A view has the number of the first class that used it.
         self._number_of_class: dict[int, int] = {}
         self._number_of_key: dict[Hashable, int] = {}
-        self._recast = DirtyNodes()
-        self._loads = Loads()
-        self._most = max(8, most_bytes // (_BYTES_OF_A_NODE * max(len(name_ranks), 1)))
+        self._changed_nodes = DirtyNodes()
+        self._loads = LoadCache()
+        self._max_views = max(8, max_bytes // (_BYTES_PER_NODE * max(len(name_ranks), 1)))
 
     def __len__(self) -> int:
         return len(self._views)
 
-    def recast(self, nodes: Ints) -> None:
+    def mark_changed(self, nodes: Ints) -> None:
         """Update nodes whose own fields changed, not only their pods."""
         for n in nodes.tolist():
-            self._recast.note(n)
+            self._changed_nodes.note(n)
 
     def of(self, cls: int, cycle: "CycleState", state: "State") -> ClassView | None:
         """Return the up-to-date view of a class; None if its filters must run individually."""
@@ -324,8 +331,8 @@ class ClassViews:
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
         view = self._views.pop(number, view) or ClassView(self._scorers, self._profile, cycle, self._static)
-        if len(self._views) >= self._most:
+        if len(self._views) >= self._max_views:
             del self._views[next(iter(self._views))]
         self._views[number] = view
-        view.refresh(number, cycle, state, self._recast, self._loads)
+        view.refresh(number, cycle, state, self._changed_nodes, self._loads)
         return view

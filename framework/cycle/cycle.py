@@ -20,7 +20,7 @@ from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation
 from ..plugins.dynamic_resources import NO_STATE
 from ..state.state import NO_ALLOCATIONS
-from .budget_ledger import Ledger
+from .budget_ledger import PdbTracker
 from .filter_result import FilterResult
 from .preemption import Preemption, preempt
 
@@ -118,11 +118,11 @@ class Cycle:
             post = [*self.post_filter]
             if self.preemption is not None:
                 post.append(self.preemption.message(n_nodes))
-        looked_at = n_nodes if self.within is None else int(self.within.sum())
-        return fit_error(looked_at, statuses, pre_filter=pre_filter, post_filter=", ".join(post))
+        n_considered = n_nodes if self.within is None else int(self.within.sum())
+        return fit_error(n_considered, statuses, pre_filter=pre_filter, post_filter=", ".join(post))
 
 
-def schedule_one(framework: "Framework", state: "State", i: int, ledger: Ledger) -> Cycle:
+def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Cycle:
     """Try to place pod i; changes nothing.
 
     Parameters
@@ -132,12 +132,12 @@ def schedule_one(framework: "Framework", state: "State", i: int, ledger: Ledger)
     state : State
         With the nominations that count.
     i : int
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets at this moment.
     """
     cycle = find_node(framework, state, i)
     if cycle.outcome != "bound" and not cycle.error:
-        run_post_filter(framework, state, cycle, ledger)
+        run_post_filter(framework, state, cycle, pdb_tracker)
     return cycle
 
 
@@ -174,7 +174,9 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     if chosen is not None:
         cycle.brief = True
     else:
-        totals = _in_turn(framework, state, cycle, result)  # if no node passes, all reasons are needed
+        totals = _filter_and_score(
+            framework, state, cycle, result
+        )  # if no node passes, all reasons are needed
         if isinstance(totals, Status):
             chosen = totals
         elif len(cycle.feasible) and not cycle.error:
@@ -205,7 +207,7 @@ def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cy
     return totals if isinstance(totals, Status) else _select_host(framework.cluster, nodes, totals)
 
 
-def _in_turn(
+def _filter_and_score(
     framework: "Framework", state: "State", cycle: Cycle, result: FilterResult | None = None
 ) -> Ints | Status | None:
     """Filter and score, recording every verdict and score; return the totals if they matter."""
@@ -230,7 +232,7 @@ def _in_turn(
 def complete(framework: "Framework", state: "State", cycle: Cycle) -> None:
     """Fill in the verdicts and scores of a brief cycle; the state must be unchanged."""
     if cycle.brief:
-        _in_turn(framework, state, cycle)
+        _filter_and_score(framework, state, cycle)
         cycle.brief = False
 
 
@@ -251,7 +253,7 @@ def _select_host(cluster: "Cluster", nodes: Ints, totals: Ints | None) -> int:
 
 
 def run_post_filter(
-    framework: "Framework", state: "State", cycle: Cycle, ledger: Ledger, *, ineligible: str = ""
+    framework: "Framework", state: "State", cycle: Cycle, pdb_tracker: PdbTracker, *, ineligible: str = ""
 ) -> None:
     """Run PostFilter: DynamicResources decides about claims, DefaultPreemption looks for victims.
 
@@ -262,7 +264,7 @@ def run_post_filter(
     state : State
     cycle : Cycle
         Of a pod that fits nowhere; changed.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
     ineligible : str
         Why individual pods may not preempt; empty if they may.
     """
@@ -270,7 +272,7 @@ def run_post_filter(
     cycle.keeps_nomination = True
     for name in framework.profile.points[POST_FILTER]:
         if name == names.DYNAMIC_RESOURCES:
-            if not _reached(framework, cycle.result.pre_filter, name):
+            if not _pre_filter_ran(framework, cycle.result.pre_filter, name):
                 # Its PreFilter never ran: its PostFilter finds no state, an error, which ends PostFilter.
                 cycle.post_filter = (NO_STATE,)
                 return
@@ -278,30 +280,30 @@ def run_post_filter(
             cycle.post_filter = (*cycle.post_filter, freed.reason)
             cycle.deallocated = freed.claim
         elif name == names.DEFAULT_PREEMPTION:
-            found = (
+            preemption = (
                 Preemption(ineligible=ineligible)
                 if ineligible
-                else preempt(framework, state, cycle.pod, cycle.result, ledger)
+                else preempt(framework, state, cycle.pod, cycle.result, pdb_tracker)
             )
-            cycle.preemption = found
-            cycle.keeps_nomination = bool(found.ineligible)
-            if found.best is not None:
+            cycle.preemption = preemption
+            cycle.keeps_nomination = bool(preemption.ineligible)
+            if preemption.best is not None:
                 cycle.outcome = "nominated"
-                cycle.node = found.best.node
+                cycle.node = preemption.best.node
                 return
 
 
-def _reached(framework: "Framework", refusal: Status | None, plugin: str) -> bool:
+def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: str) -> bool:
     """Whether a plugin's PreFilter ran, given PreFilter's refusal."""
     order = framework.profile.points[PRE_FILTER]
     if plugin not in order:
         return False
-    if refusal is None or refusal.code is not Code.UNRESOLVABLE:
+    if rejection is None or rejection.code is not Code.UNRESOLVABLE:
         return True
-    return order.index(plugin) <= order.index(refusal.plugin)
+    return order.index(plugin) <= order.index(rejection.plugin)
 
 
-def apply(state: "State", cycle: Cycle, ledger: Ledger) -> list[int]:
+def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
     Victims stay on their node; guarded ones are paid for. Pods of lower priority that were nominated to the
@@ -323,14 +325,14 @@ def apply(state: "State", cycle: Cycle, ledger: Ledger) -> list[int]:
         if not cycle.keeps_nomination:
             state.withdraw(cycle.pod)
         return []
-    fresh = [j for j in cycle.victims if not state.terminating[j]]
+    newly_evicted = [j for j in cycle.victims if not state.terminating[j]]
     priority = cluster.pods[cycle.pod].priority
-    there = state.nominations.on(cycle.node) if fresh else ()
-    cleared = [j for j in there if cluster.pods[j].priority < priority]
+    nominees = state.nominations.on(cycle.node) if newly_evicted else ()
+    cleared = [j for j in nominees if cluster.pods[j].priority < priority]
     for j in cleared:
         state.withdraw(j)
-    for j in fresh:
+    for j in newly_evicted:
         state.mark(j)
-    ledger.pay(j for j in fresh if cluster.pods[j].guard is not None)
+    pdb_tracker.pay(j for j in newly_evicted if cluster.pods[j].guard is not None)
     state.nominate(cycle.pod, cycle.node)
     return cleared

@@ -16,15 +16,15 @@ from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
 from .candidate_cost import CandidateCost
 from .capacity_dry_runs import Attempt, spare_capacity
-from .group_victims import nodes_with_whole_groups
+from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
 from .quick_rejection import hopeless, located
 
 if TYPE_CHECKING:
     from ..state.state import State
-    from .budget_ledger import Ledger
+    from .budget_ledger import PdbTracker
     from .filter_result import FilterResult
-    from .nominated_pods import Mattering
+    from .nominated_pods import RelevantPods
     from .runtime import Framework
 
 _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
@@ -49,22 +49,27 @@ class Screening(NamedTuple):
     forced: Ints
     capacities: tuple[NodeCapacity, ...] = ()
 
-    def at(self, places: Ints) -> "Screening":
+    def subset(self, places: Ints) -> "Screening":
         """Return the part about some of the nodes."""
         return Screening(self.hopeless[places], self.special[places], self.forced[places], self.capacities)
 
 
 def screen(
-    framework: "Framework", state: "State", i: int, result: "FilterResult", ledger: "Ledger", nodes: Ints
+    framework: "Framework",
+    state: "State",
+    i: int,
+    result: "FilterResult",
+    pdb_tracker: "PdbTracker",
+    nodes: Ints,
 ) -> Screening:
     """Sort some ascending nodes into hopeless, plain and special ones; arguments as for `DryRuns`."""
-    wanted = wanted_of(result)
-    special = np.full(len(nodes), wanted is None, dtype=np.bool_)
-    found = Screening(~special, special, np.full(len(nodes), -1, dtype=np.int64))
-    if wanted is None:
-        return found
-    victims = framework.potential_victims.of(state, i, ledger)
-    spare = spare_capacity(Attempt(state, i, ledger, wanted, victims), victims.usage, nodes)
+    requests = requests_of(result)
+    special = np.full(len(nodes), requests is None, dtype=np.bool_)
+    screening = Screening(~special, special, np.full(len(nodes), -1, dtype=np.int64))
+    if requests is None:
+        return screening
+    victims = framework.potential_victims.of(state, i, pdb_tracker)
+    spare = spare_capacity(Attempt(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
     fits = (victims.usage[-1].take(nodes) > 0) & (spare >= 0).all(axis=0)
     capacities = {
         plugin.name: capacity
@@ -76,10 +81,12 @@ def screen(
         additive &= capacity.nodes[nodes]
     for without, part in ((tuple(capacities), fits & additive), ((), fits & ~additive)):
         if (places := part.nonzero()[0]).size:
-            judged = _by_other_filters(framework, state, i, result, nodes[places], without)
-            found.hopeless[places], found.special[places], found.forced[places], _ = judged
-    found.special[~additive] = True
-    return found._replace(capacities=tuple(capacities.values()))
+            partial_screening = _by_other_filters(framework, state, i, result, nodes[places], without)
+            screening.hopeless[places], screening.special[places], screening.forced[places], _ = (
+                partial_screening
+            )
+    screening.special[~additive] = True
+    return screening._replace(capacities=tuple(capacities.values()))
 
 
 class DryRuns:
@@ -94,7 +101,7 @@ class DryRuns:
         The preemptor.
     result : FilterResult
         Its verdicts in this state.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
     nodes : int64[K]
         Ascending, at least one; an eviction may help there.
     screening : Screening, optional
@@ -102,7 +109,7 @@ class DryRuns:
 
     Attributes
     ----------
-    judged : bool[K]
+    decided : bool[K]
         The nodes that are plain or hopeless.
     helps : bool[K]
         The plain nodes that are candidates.
@@ -110,7 +117,7 @@ class DryRuns:
         How many of a candidate's victims break a budget.
     """
 
-    __slots__ = ("_nodes", "_runs", "helps", "judged", "violations")
+    __slots__ = ("_nodes", "_runs", "decided", "helps", "violations")
 
     def __init__(
         self,
@@ -118,55 +125,59 @@ class DryRuns:
         state: "State",
         i: int,
         result: "FilterResult",
-        ledger: "Ledger",
+        pdb_tracker: "PdbTracker",
         nodes: Ints,
         screening: Screening | None = None,
     ) -> None:
-        failed, special, forced, capacities = screening or screen(framework, state, i, result, ledger, nodes)
+        failed, special, forced, capacities = screening or screen(
+            framework, state, i, result, pdb_tracker, nodes
+        )
         self._nodes = nodes
-        self.judged: Bools = failed
+        self.decided: Bools = failed
         self.helps: Bools = np.zeros(len(nodes), dtype=np.bool_)
         self.violations: Ints = np.zeros(len(nodes), dtype=np.int64)
-        wanted, plain = wanted_of(result), ~(failed | special)
-        if wanted is None or not plain.any():
+        requests, plain = requests_of(result), ~(failed | special)
+        if requests is None or not plain.any():
             return
         attempt = Attempt(
-            state, i, ledger, wanted, framework.potential_victims.of(state, i, ledger), capacities
+            state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker), capacities
         )
-        runs = self._runs = framework.room_runs.of(attempt, forcing=bool((forced >= 0).any()))
-        runs.learn(attempt, nodes[plain], forced[plain])
+        runs = self._runs = framework.capacity_dry_runs.of(attempt, forcing=bool((forced >= 0).any()))
+        runs.update(attempt, nodes[plain], forced[plain])
         fits = runs.fits[nodes] & plain
         self.helps = fits & runs.evicts[nodes]
         # A pod that fits without a victim was rejected for no reason: the dry run of one node reports that.
-        self.judged = failed | (plain & ~fits) | self.helps
+        self.decided = failed | (plain & ~fits) | self.helps
         self.violations = runs.costs[0].take(nodes) * self.helps
 
-    def least(self, places: Ints) -> tuple[CandidateCost, int]:
+    def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
         """Return the least cost among some places that help (at least one), and which place it is."""
         costs = self._runs.costs[:, self._nodes[places]]
         best = np.lexsort(costs[::-1])[0]
         return CandidateCost(*costs[:, best].tolist()), int(places[best])
 
 
-def wanted_of(result: "FilterResult") -> Wanted | None:
+def requests_of(result: "FilterResult") -> Wanted | None:
     """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
     cycle = result.cycle
     if cycle.rejected is not None or cycle.in_turn:
         return None
     for plugin, data in cycle.entries:
         if isinstance(plugin, NodeResourcesFit):
-            wanted: Wanted = data
-            exact = plugin.cluster.dtype is not object and not any(wanted.served)
-            return wanted if exact else None
+            requests: Wanted = data
+            exact = plugin.cluster.dtype is not object and not any(requests.served)
+            return requests if exact else None
     return None
 
 
-def lower_mattering(state: "State", i: int, nodes: Ints, matters: "Mattering | None") -> tuple[Ints, Ints]:
+def relevant_victims(
+    state: "State", i: int, nodes: Ints, relevant: "RelevantPods | None"
+) -> tuple[Ints, Ints]:
     """List pod i's potential victims that matter to a filter, with their nodes' positions."""
-    if matters is None:
+    if relevant is None:
         return _NONE, _NONE
     cluster = state.cluster
-    lower = matters.pods[importance_of(cluster).priorities[matters.pods] < cluster.pods[i].priority]
+    lower = relevant.pods[importance_of(cluster).priorities[relevant.pods] < cluster.pods[i].priority]
     return located(lower, state.node_of[lower].astype(np.int64), nodes)
 
 
@@ -179,18 +190,20 @@ def _by_other_filters(
     without: tuple[str, ...],
 ) -> Screening:
     """Judge some nodes by all filters but NodeResourcesFit and those named in `without`."""
-    cluster, matters = state.cluster, framework.matters(result.cycle, without)
-    pods, at = lower_mattering(state, i, nodes, matters)
-    failed, exact = hopeless(result, state, i, nodes, matters, pods, at, without)
-    crowd = np.bincount(at, minlength=len(nodes))
-    special = crowd > (1 if exact else 0)
-    whole = nodes_with_whole_groups(cluster, state)
-    if whole is not None:
-        special |= whole[nodes]
-        failed &= ~whole[nodes] | (crowd == 0)  # a pod that satisfies an affinity may stay with its group
+    cluster, relevant = state.cluster, framework.relevant_pods(result.cycle, without)
+    pods, positions = relevant_victims(state, i, nodes, relevant)
+    failed, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)
+    n_relevant = np.bincount(positions, minlength=len(nodes))
+    special = n_relevant > (1 if exact else 0)
+    has_atomic_group = nodes_with_atomic_groups(cluster, state)
+    if has_atomic_group is not None:
+        special |= has_atomic_group[nodes]
+        failed &= ~has_atomic_group[nodes] | (
+            n_relevant == 0
+        )  # a pod that satisfies an affinity may stay with its group
     forced = np.full(len(nodes), -1, dtype=np.int64)
-    single = ~(failed | special)[at]
+    single = ~(failed | special)[positions]
     if single.any():
-        single &= hopeless(result, state, i, nodes, matters, _NONE, _NONE, without)[0][at]
-        forced[at[single]] = pods[single]
+        single &= hopeless(result, state, i, nodes, relevant, _NONE, _NONE, without)[0][positions]
+        forced[positions[single]] = pods[single]
     return Screening(failed, special, forced)

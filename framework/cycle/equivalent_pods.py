@@ -18,11 +18,11 @@ def kind_of(cluster: "Cluster", state: "State", i: int) -> Hashable:
     Such pods are of one class, or differ only in unallocated claims with equal requests.
     """
     info = cluster.pods[i]
-    asked = _asked(cluster, state, i) if info.pod.spec.resource_claims else None
-    return info.cls if asked is None else (info.but_claims, asked)
+    spec_ids = _claim_spec_ids(cluster, state, i) if info.pod.spec.resource_claims else None
+    return info.cls if spec_ids is None else (info.but_claims, spec_ids)
 
 
-def _asked(cluster: "Cluster", state: "State", i: int) -> tuple[int, ...] | None:
+def _claim_spec_ids(cluster: "Cluster", state: "State", i: int) -> tuple[int, ...] | None:
     """Return an id for the requests of each of pod i's claims, in order.
 
     None if the requests alone do not decide: a claim is missing, allocated, reserved or owned by a group, or

@@ -26,8 +26,8 @@ STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_O
 @cache
 def _code_table(codes: tuple[tuple[Code, ...], ...]) -> NDArray[np.int8]:
     table = np.zeros((len(codes) - _OVERRIDDEN, 256), dtype=np.int8)
-    for row, own in zip(table, codes, strict=False):
-        row[: len(own)] = own
+    for row, plugin_codes in zip(table, codes, strict=False):
+        row[: len(plugin_codes)] = plugin_codes
     table[OUTSIDE] = Code.UNRESOLVABLE
     return table.ravel()
 
@@ -46,29 +46,29 @@ class FilterResult:
         PreFilter's refusal, which then is every node's status.
     """
 
-    __slots__ = ("_by", "_nominated_pods", "_overrides", "_verdicts", "codes", "cycle", "state")
+    __slots__ = ("_nominated_pods", "_overrides", "_rejected_by", "_verdicts", "codes", "cycle", "state")
 
     def __init__(
         self,
         cycle: CycleState,
         state: "State",
-        by: NDArray[np.int8],
+        rejected_by: NDArray[np.int8],
         verdicts: NDArray[np.uint8],
         nominated_pods: "NominatedPods | None" = None,
     ) -> None:
         self.cycle = cycle
         self.state = state
-        self._by = by
+        self._rejected_by = rejected_by
         self._verdicts = verdicts
         self._nominated_pods = nominated_pods
         self._overrides: dict[int, Status] = {}
-        self.codes: NDArray[np.int8] = np.zeros(len(by), dtype=np.int8)
+        self.codes: NDArray[np.int8] = np.zeros(len(rejected_by), dtype=np.int8)
         if cycle.rejected is not None:
             self.codes[:] = cycle.rejected.code
         else:
             # A row of codes by verdict for each filter; the negative values of `by` are the last rows.
             table = _code_table(tuple([plugin.codes for plugin, _ in cycle.entries]))
-            self.codes[:] = table.take(by.astype(np.intp) * 256 + verdicts)
+            self.codes[:] = table.take(rejected_by.astype(np.intp) * 256 + verdicts)
 
     @property
     def pre_filter(self) -> Status | None:
@@ -82,13 +82,13 @@ class FilterResult:
 
     def rejected(self, within: NDArray[np.bool_] | None = None) -> list[int]:
         """Return the nodes that did not pass, in input order, of those in `within`; None for all."""
-        wrong = self.codes != Code.SUCCESS.value
-        return np.flatnonzero(wrong if within is None else wrong & within).tolist()
+        rejected = self.codes != Code.SUCCESS.value
+        return np.flatnonzero(rejected if within is None else rejected & within).tolist()
 
     def override(self, n: int, status: Status) -> None:
         """Replace a node's verdict (the pass with nominated pods)."""
         self._overrides[n] = status
-        self._by[n] = _OVERRIDDEN
+        self._rejected_by[n] = _OVERRIDDEN
         self.codes[n] = status.code
 
     @property
@@ -100,21 +100,21 @@ class FilterResult:
         """Return the names of the plugins that rejected a node in `within`; None for all nodes."""
         if self.cycle.rejected is not None:
             return frozenset((self.cycle.rejected.plugin,))
-        found = {s.plugin for n, s in self._overrides.items() if within is None or within[n]}
-        by = self._by if within is None else self._by[within]
-        for k in (np.bincount(by - _OVERRIDDEN).nonzero()[0] + _OVERRIDDEN).tolist():
+        plugin_names = {s.plugin for n, s in self._overrides.items() if within is None or within[n]}
+        rejected_by = self._rejected_by if within is None else self._rejected_by[within]
+        for k in (np.bincount(rejected_by - _OVERRIDDEN).nonzero()[0] + _OVERRIDDEN).tolist():
             if k == OUTSIDE:
-                found.add(STATUS_OUTSIDE.plugin)
+                plugin_names.add(STATUS_OUTSIDE.plugin)
             elif k >= 0:
-                found.add(self.cycle.entries[k][0].name)
-        return frozenset(found)
+                plugin_names.add(self.cycle.entries[k][0].name)
+        return frozenset(plugin_names)
 
     def rejected_by(self, name: str) -> list[int]:
         """Return the nodes that a plugin rejected, in input order."""
         if self.cycle.rejected is not None:
-            return list(range(len(self._by))) if self.cycle.rejected.plugin == name else []
+            return list(range(len(self._rejected_by))) if self.cycle.rejected.plugin == name else []
         places = [k for k, (plugin, _) in enumerate(self.cycle.entries) if plugin.name == name]
-        nodes = np.flatnonzero(np.isin(self._by, places)).tolist()
+        nodes = np.flatnonzero(np.isin(self._rejected_by, places)).tolist()
         return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
 
     def error(self, within: NDArray[np.bool_] | None = None) -> str:
@@ -125,31 +125,33 @@ class FilterResult:
         within : bool[N], optional
             The nodes that count.
         """
-        refusal = self.cycle.rejected
-        if refusal is not None:
-            failed = refusal.code is Code.ERROR
-            return f'running PreFilter plugin "{refusal.plugin}": {refusal.message}' if failed else ""
-        wrong = self.codes == Code.ERROR.value
+        rejection = self.cycle.rejected
+        if rejection is not None:
+            failed = rejection.code is Code.ERROR
+            return f'running PreFilter plugin "{rejection.plugin}": {rejection.message}' if failed else ""
+        rejected = self.codes == Code.ERROR.value
         if within is not None:
-            wrong &= within
-        if not wrong.any():
+            rejected &= within
+        if not rejected.any():
             return ""
-        status = self.status(int(np.argmax(wrong)))
+        status = self.status(int(np.argmax(rejected)))
         return f'running "{status.plugin}" filter plugin: {status.message}'
 
     def status_counts(self, within: NDArray[np.bool_] | None = None) -> Counter[Status]:
         """Count the rejected nodes in `within` by status, asking about one node of each equivalent set."""
-        wrong = self.codes != Code.SUCCESS.value
-        nodes = np.flatnonzero(wrong if within is None else wrong & within)
-        by = self._by[nodes]
+        rejected = self.codes != Code.SUCCESS.value
+        nodes = np.flatnonzero(rejected if within is None else rejected & within)
+        rejected_by = self._rejected_by[nodes]
         keys = np.zeros_like(nodes)
         for k, (plugin, data) in enumerate(self.cycle.entries if self.cycle.rejected is None else ()):
-            if not plugin.fixed_reasons and (mine := (by == k).nonzero()[0]).size:
-                keys[mine] = plugin.reason_keys(data, self.state, nodes[mine])
-        apart = by == _OVERRIDDEN
+            if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
+                keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
+        individual = rejected_by == _OVERRIDDEN
         if self._nominated_pods is not None:
-            apart |= self._nominated_pods.alone[nodes] | np.isin(nodes, self._nominated_pods.mixed)
-        keys = (np.where(apart, ~nodes, keys) * 256 + by) * 256 + self._verdicts[nodes]
+            individual |= self._nominated_pods.capacity_only[nodes] | np.isin(
+                nodes, self._nominated_pods.mixed
+            )
+        keys = (np.where(individual, ~nodes, keys) * 256 + rejected_by) * 256 + self._verdicts[nodes]
         _, first, sizes = np.unique(keys, return_index=True, return_counts=True)
         counts: Counter[Status] = Counter()
         for n, size in zip(nodes[first].tolist(), sizes.tolist(), strict=True):
@@ -162,7 +164,7 @@ class FilterResult:
             return self.cycle.rejected
         if n in self._overrides:
             return self._overrides[n]
-        k = int(self._by[n])
+        k = int(self._rejected_by[n])
         if k == PASSED:
             return SUCCESS
         if k == OUTSIDE:

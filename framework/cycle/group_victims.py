@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Unit:
+class VictimUnit:
     """Pods that leave together or stay together.
 
     Attributes
@@ -51,41 +51,41 @@ class Unit:
         return (-self.priority, not self.grouped, -len(self.pods) if self.grouped else 0, self.start)
 
 
-def nodes_with_whole_groups(cluster: "Cluster", state: "State") -> Bools | None:
+def nodes_with_atomic_groups(cluster: "Cluster", state: "State") -> Bools | None:
     """Return the nodes with pods that are evicted with their groups, bool[N]; None without such groups."""
     members = _members(cluster)
     if not len(members):
         return None
-    found: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    at = state.node_of[members]
-    found[at[at >= 0]] = True
-    return found
+    mask: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    nodes = state.node_of[members]
+    mask[nodes[nodes >= 0]] = True
+    return mask
 
 
-def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[Unit]:
+def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[VictimUnit]:
     """Return the units of some running pods, the most important first; a whole group's has all its pods."""
-    whole: dict[int, Group] = {}
-    found: list[Unit] = []
+    atomic_groups: dict[int, Group] = {}
+    units: list[VictimUnit] = []
     for j in pods:
-        group = _whole_group(cluster, j)
+        group = _atomic_group(cluster, j)
         if group is None:
             info = cluster.pods[j]
-            found.append(Unit((j,), info.priority, grouped=False, start=info.start))
+            units.append(VictimUnit((j,), info.priority, grouped=False, start=info.start))
         else:
-            whole[group.index] = group
-    found += [_unit(cluster, state, group) for group in whole.values()]
-    return sorted(found, key=lambda unit: unit.rank)
+            atomic_groups[group.index] = group
+    units += [_unit(cluster, state, group) for group in atomic_groups.values()]
+    return sorted(units, key=lambda unit: unit.rank)
 
 
-def _unit(cluster: "Cluster", state: "State", group: Group) -> Unit:
+def _unit(cluster: "Cluster", state: "State", group: Group) -> VictimUnit:
     pods = tuple(j for j in group.members if state.node_of[j] >= 0)
     infos = [cluster.pods[j] for j in pods]
-    own = [] if group.priority is None else [group.priority]
-    priority = max((*own, *(info.priority for info in infos)))
-    return Unit(pods, priority, grouped=True, start=min(info.start for info in infos))
+    group_priorities = [] if group.priority is None else [group.priority]
+    priority = max((*group_priorities, *(info.priority for info in infos)))
+    return VictimUnit(pods, priority, grouped=True, start=min(info.start for info in infos))
 
 
-def _whole_group(cluster: "Cluster", j: int) -> Group | None:
+def _atomic_group(cluster: "Cluster", j: int) -> Group | None:
     """Return the group that pod j is evicted with, None if it is evicted by itself."""
     if not cluster.release.whole_groups:
         return None
@@ -95,5 +95,5 @@ def _whole_group(cluster: "Cluster", j: int) -> Group | None:
 
 @cached(Dependency.STRUCTURE)
 def _members(cluster: "Cluster") -> Ints:
-    found = [i for i in range(len(cluster.pods)) if _whole_group(cluster, i) is not None]
-    return np.array(found, dtype=np.int64)
+    members = [i for i in range(len(cluster.pods)) if _atomic_group(cluster, i) is not None]
+    return np.array(members, dtype=np.int64)

@@ -15,34 +15,34 @@ from ..state.dirty_nodes import NEVER
 if TYPE_CHECKING:
     from ..state.state import State
 
-_MOST: Final = 2**15
+_MAX_ENTRIES: Final = 2**15
 """So many answers are kept; then all are forgotten."""
 
-Answers = tuple[Bools, Ints]
+NodeResults = tuple[Bools, Ints]
 """For some nodes whether they pass, and their points; bool[K], int64[K]."""
 
 Points = int | None
 """A node's points, None if it does not pass."""
 
 
-class Loads:
+class LoadCache:
     """Results cached by class and load; loads are numbered in order of appearance."""
 
-    __slots__ = ("_known", "_moment", "_numbers", "_of_node", "_offers", "_size")
+    __slots__ = ("_allocatable", "_moment", "_numbers", "_of_node", "_points", "_size")
 
     def __init__(self) -> None:
-        self._known: dict[int, dict[int, Points]] = {}
+        self._points: dict[int, dict[int, Points]] = {}
         self._size = 0
         self._numbers: dict[tuple[int, ...], int] = {}
         self._of_node: dict[int, int] = {}
-        self._offers: dict[int, tuple[int, ...]] = {}
+        self._allocatable: dict[int, tuple[int, ...]] = {}
         self._moment = NEVER
 
     def __len__(self) -> int:
         return self._size
 
-    def answers(
-        self, cls: int, state: "State", nodes: Sequence[int], ask: Callable[[Ints], Answers]
+    def points(
+        self, cls: int, state: "State", nodes: Sequence[int], evaluate: Callable[[Ints], NodeResults]
     ) -> list[Points]:
         """Return the points of each node, None for those that do not pass.
 
@@ -51,29 +51,29 @@ class Loads:
         cls : int
         state : State
         nodes : sequence of int
-        ask : callable
+        evaluate : callable
             Finds the answers for some of the nodes.
         """
         self._follow(state)
         of_node = self._of_node
         numbers = [of_node[n] if n in of_node else self._number(state, n) for n in nodes]
-        known = self._known.setdefault(cls, {})
-        new = [k for k, number in enumerate(numbers) if number not in known]
+        points_by_load = self._points.setdefault(cls, {})
+        new = [k for k, number in enumerate(numbers) if number not in points_by_load]
         if new:
-            if self._size + len(new) > _MOST:
-                self._forget()
-                known = self._known.setdefault(cls, {})
+            if self._size + len(new) > _MAX_ENTRIES:
+                self._clear()
+                points_by_load = self._points.setdefault(cls, {})
                 numbers = [self._number(state, n) for n in nodes]
                 new = list(range(len(numbers)))
-            passes, points = ask(np.array([nodes[k] for k in new], dtype=np.int64))
-            before = len(known)
+            passes, points = evaluate(np.array([nodes[k] for k in new], dtype=np.int64))
+            before = len(points_by_load)
             for k, passed, sum_ in zip(new, passes.tolist(), points.tolist(), strict=True):
-                known[numbers[k]] = sum_ if passed else None
-            self._size += len(known) - before
-        return [known[number] for number in numbers]
+                points_by_load[numbers[k]] = sum_ if passed else None
+            self._size += len(points_by_load) - before
+        return [points_by_load[number] for number in numbers]
 
-    def _forget(self) -> None:
-        self._known.clear()
+    def _clear(self) -> None:
+        self._points.clear()
         self._numbers.clear()
         self._of_node.clear()
         self._size = 0
@@ -90,13 +90,13 @@ class Loads:
 
     def _number(self, state: "State", n: int) -> int:
         """Read a node's load, and return its number."""
-        offer = self._offers.get(n)
-        if offer is None:
+        allocatable = self._allocatable.get(n)
+        if allocatable is None:
             cluster = state.cluster
-            offer = (*cluster.allocatable[:, n].tolist(), cluster.allowed_pods.item(n))
-            self._offers[n] = offer
+            allocatable = (*cluster.allocatable[:, n].tolist(), cluster.allowed_pods.item(n))
+            self._allocatable[n] = allocatable
         load = (
-            *offer,
+            *allocatable,
             *state.requested[:, n].tolist(),
             *state.nonzero[:, n].tolist(),
             state.pod_count.item(n),

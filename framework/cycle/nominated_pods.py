@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
-class Mattering(NamedTuple):
+class RelevantPods(NamedTuple):
     """The pods that matter to a filter other than NodeResourcesFit.
 
     Attributes
@@ -43,7 +43,7 @@ class Mattering(NamedTuple):
     filters: frozenset[str]
 
     @classmethod
-    def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "Mattering | None":
+    def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
         """Return those of a class, ignoring some filters; None if no other filter depends on pods."""
         concerned: dict[str, Ints] = {
             plugin.name: np.flatnonzero(pods) if pods.dtype == np.bool_ else pods.astype(np.int64, copy=False)
@@ -59,18 +59,18 @@ class Mattering(NamedTuple):
         return cls(merged[np.diff(merged, prepend=-1) > 0], frozenset(concerned))
 
 
-class Judged(NamedTuple):
+class NodeVerdicts(NamedTuple):
     """Verdicts on some nodes.
 
     Attributes
     ----------
-    by : int8[K]
+    rejected_by : int8[K]
         The place of the filter that rejects each node, or `PASSED`.
     verdicts : uint8[K]
         That filter's verdict.
     """
 
-    by: NDArray[np.int8]
+    rejected_by: NDArray[np.int8]
     verdicts: NDArray[np.uint8]
 
 
@@ -84,33 +84,42 @@ class NominatedPods:
         The pod that is filtered.
     cycle : CycleState
         Of its class in this state.
-    matters : Mattering or None
+    relevant : RelevantPods or None
         The pods that matter to a filter other than NodeResourcesFit; None for none.
 
     Attributes
     ----------
-    alone : bool[N]
+    capacity_only : bool[N]
         The nodes where nominated pods matter to NodeResourcesFit alone.
     mixed : int64[K]
         The other nodes to which pods are nominated, ascending.
     """
 
     __slots__ = (
-        "_at", "_beside", "_cycle", "_expected", "_fit", "_i", "_matters", "_place", "_pods",
-        "alone", "mixed",
+        "_beside",
+        "_cycle",
+        "_expected",
+        "_fit",
+        "_i",
+        "_place",
+        "_pods",
+        "_positions",
+        "_relevant",
+        "capacity_only",
+        "mixed",
     )  # fmt: skip
 
-    def __init__(self, state: "State", i: int, cycle: "CycleState", matters: Mattering | None) -> None:
+    def __init__(self, state: "State", i: int, cycle: "CycleState", relevant: RelevantPods | None) -> None:
         self._i = i  # `cycle.pod` may be another pod of the class
         self._cycle = cycle
-        self._matters = matters
+        self._relevant = relevant
         self._expected = state.nominations.expected(i)
         self._beside: Callable[[int], Beside] | None = None
-        self.alone: Bools = self._expected.count > 0
-        self._pods, nodes = (_NONE, _NONE) if matters is None else state.nominations.among(i, matters.pods)
+        self.capacity_only: Bools = self._expected.count > 0
+        self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
-        self._at: Ints = self.mixed.searchsorted(nodes)
-        self.alone[self.mixed] = False
+        self._positions: Ints = self.mixed.searchsorted(nodes)
+        self.capacity_only[self.mixed] = False
         self._place = len(cycle.entries)
         self._fit: tuple[NodeResourcesFit, Wanted] | None = None
         for place, (plugin, data) in enumerate(cycle.entries):
@@ -118,18 +127,18 @@ class NominatedPods:
                 self._place, self._fit = place, (plugin, data)
 
     def full(self, state: "State", passed: Bools) -> Ints:
-        """Return those of the nodes in `alone` that pass without nominated pods only, of some (bool[N])."""
-        nodes: Ints = np.flatnonzero(self.alone & passed)
-        full: Ints = nodes[self._judge(state, nodes) != 0]
+        """Return those of the nodes in `capacity_only` that pass without nominated pods only, of some (bool[N])."""
+        nodes: Ints = np.flatnonzero(self.capacity_only & passed)
+        full: Ints = nodes[self._fit_verdicts(state, nodes) != 0]
         return full
 
-    def reject(self, state: "State", by: NDArray[np.int8], verdicts: NDArray[np.uint8]) -> Ints:
+    def reject(self, state: "State", rejected_by: NDArray[np.int8], verdicts: NDArray[np.uint8]) -> Ints:
         """Update a result that was computed without the nominated pods.
 
         Parameters
         ----------
         state : State
-        by : int8[N]
+        rejected_by : int8[N]
             The place of the filter that rejected each node, `PASSED` or `OUTSIDE`; changed.
         verdicts : uint8[N]
             That filter's verdict; changed.
@@ -139,50 +148,52 @@ class NominatedPods:
         int64[K]
             The mixed nodes that still need individual checks.
         """
-        asked = (by == PASSED) | (by >= self._place)  # an earlier filter gives the same verdict
-        nodes = np.flatnonzero(self.alone & asked & (by != OUTSIDE))
-        found = self._judge(state, nodes)
-        full = found != 0
-        by[nodes[full]] = self._place
-        verdicts[nodes[full]] = found[full]
+        to_check = (rejected_by == PASSED) | (
+            rejected_by >= self._place
+        )  # an earlier filter gives the same verdict
+        nodes = np.flatnonzero(self.capacity_only & to_check & (rejected_by != OUTSIDE))
+        new_verdicts = self._fit_verdicts(state, nodes)
+        full = new_verdicts != 0
+        rejected_by[nodes[full]] = self._place
+        verdicts[nodes[full]] = new_verdicts[full]
         # Statuses are written later, when other pods may be nominated.
         self._expected = Expected(self._expected.usage.copy(), self._expected.count.copy())
-        inside = by[self.mixed] != OUTSIDE
-        judged = self.judge_mixed(state)
-        if judged is None:
-            left: Ints = self.mixed[inside]
-            return left
-        failed = inside & (judged.by != PASSED)
-        by[self.mixed[failed]] = judged.by[failed]
-        verdicts[self.mixed[failed]] = judged.verdicts[failed]
+        inside = rejected_by[self.mixed] != OUTSIDE
+        mixed_verdicts = self.filter_mixed(state)
+        if mixed_verdicts is None:
+            unchecked: Ints = self.mixed[inside]
+            return unchecked
+        failed = inside & (mixed_verdicts.rejected_by != PASSED)
+        rejected_by[self.mixed[failed]] = mixed_verdicts.rejected_by[failed]
+        verdicts[self.mixed[failed]] = mixed_verdicts.verdicts[failed]
         self._beside = state.nominations.beside_now(self._i, self.mixed[failed].tolist())
         return _NONE
 
-    def judge_mixed(self, state: "State") -> Judged | None:
+    def filter_mixed(self, state: "State") -> NodeVerdicts | None:
         """Filter the mixed nodes with their nominated pods; None if they need individual checks."""
-        by = np.full(len(self.mixed), PASSED, dtype=np.int8)
+        rejected_by = np.full(len(self.mixed), PASSED, dtype=np.int8)
         verdicts = np.zeros(len(self.mixed), dtype=np.uint8)
-        if self._matters is None or not self.mixed.size:
-            return Judged(by, verdicts)
+        if self._relevant is None or not self.mixed.size:
+            return NodeVerdicts(rejected_by, verdicts)
         if self._cycle.in_turn:
             return None
-        come = np.ones(len(self._pods), dtype=np.int64)
+        signs = np.ones(len(self._pods), dtype=np.int64)
         for place, (plugin, data) in enumerate(self._cycle.entries):
-            found: NDArray[np.uint8] | None
+            new_verdicts: NDArray[np.uint8] | None
             if isinstance(plugin, NodeResourcesFit):
-                found = self._judge(state, self.mixed)
-            elif plugin.name in self._matters.filters:
-                found = plugin.judge_after(data, self.mixed, self._pods, self._at, come)
+                new_verdicts = self._fit_verdicts(state, self.mixed)
+            elif plugin.name in self._relevant.filters:
+                new_verdicts = plugin.judge_after(data, self.mixed, self._pods, self._positions, signs)
             elif isinstance(plugin, LocalFilter):
-                found = plugin.judge(data, state, self._cycle.pod, self.mixed)
+                new_verdicts = plugin.judge(data, state, self._cycle.pod, self.mixed)
             else:
-                found = plugin.filter_all(data, state, self._cycle.pod)[self.mixed]
-            if found is None:
+                new_verdicts = plugin.filter_all(data, state, self._cycle.pod)[self.mixed]
+            if new_verdicts is None:
                 return None
-            new = (found != 0) & (by == PASSED)
-            by[new] = place
-            verdicts[new] = found[new]
-        return Judged(by, verdicts)
+            new = (new_verdicts != 0) & (rejected_by == PASSED)
+            rejected_by[new] = place
+            verdicts[new] = new_verdicts[new]
+        return NodeVerdicts(rejected_by, verdicts)
 
     def fill(self, place: int, fork: Any, n: int) -> None:
         """Add the nominated pods of a node that they close to a filter's fork of it.
@@ -194,7 +205,7 @@ class NominatedPods:
         fork
         n : int
         """
-        if self.alone[n]:
+        if self.capacity_only[n]:
             if place == self._place and self._fit is not None:
                 plugin, _ = self._fit
                 plugin.take(fork, self._expected.usage[:, n], int(self._expected.count[n]))
@@ -208,8 +219,8 @@ class NominatedPods:
         if isinstance(filtering, NodeResourcesFit):
             filtering.take_slots(fork, beside.empty)
 
-    def _judge(self, state: "State", nodes: Ints) -> NDArray[np.uint8]:
+    def _fit_verdicts(self, state: "State", nodes: Ints) -> NDArray[np.uint8]:
         if self._fit is None or not nodes.size:
             return np.zeros(len(nodes), dtype=np.uint8)
-        plugin, wanted = self._fit
-        return plugin.judge_beside(wanted, state, nodes, self._expected)
+        plugin, requests = self._fit
+        return plugin.judge_beside(requests, state, nodes, self._expected)

@@ -18,7 +18,7 @@ from .reprieve_order import protected, violating
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import Ledger
+    from .budget_ledger import PdbTracker
 
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
@@ -32,15 +32,15 @@ class VictimList:
 
     Attributes
     ----------
-    pods, at : int64[M]
+    pods, positions : int64[M]
         The pods, and the place of each one's node among the nodes.
-    breaks : bool[M]
+    violates : bool[M]
         Whose eviction would break a PDB, were they all evicted.
     """
 
     pods: Ints
-    at: Ints
-    breaks: Bools
+    positions: Ints
+    violates: Bools
 
 
 class PotentialVictims:
@@ -60,7 +60,7 @@ class PotentialVictims:
         self.importance = importance_of(cluster)
         self._priority = priority
         self._moment = NEVER
-        self._ledger_moment: tuple[int, int] | None = None
+        self._pdb_moment: tuple[int, int] | None = None
         self._allowed: Ints | None = None
         self._paid: frozenset[int] = frozenset()
         self._nodes_of_budget: dict[int, set[int]] = {}
@@ -70,9 +70,9 @@ class PotentialVictims:
         # A row for each node: `_sizes` pods, of which the first `_breaking` would break a PDB.
         self._pods: Ints = np.zeros((cluster.n_nodes, 0), dtype=np.int64)
         self._sizes: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
-        self._breaking: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
+        self._n_violating: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
 
-    def follow(self, state: "State", ledger: "Ledger") -> None:
+    def follow(self, state: "State", pdb_tracker: "PdbTracker") -> None:
         """Catch up with the changes of the state and the PDBs."""
         dirty = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
@@ -87,17 +87,17 @@ class PotentialVictims:
             for n in set(dirty):
                 self._sum_into(self.usage, n, cluster, self._lower(state, n))
                 self.versions[n] = 0
-        if ledger.moment != self._ledger_moment:
-            self._follow_ledger(state, ledger)
+        if pdb_tracker.moment != self._pdb_moment:
+            self._follow_pdbs(state, pdb_tracker)
 
-    def _follow_ledger(self, state: "State", ledger: "Ledger") -> None:
-        allowed, paid = np.array(ledger.allowed, dtype=np.int64), ledger.paid
+    def _follow_pdbs(self, state: "State", pdb_tracker: "PdbTracker") -> None:
+        allowed, paid = np.array(pdb_tracker.allowed, dtype=np.int64), pdb_tracker.paid
         if self._allowed is not None:
             for budget in np.flatnonzero(allowed != self._allowed).tolist():
                 self.versions[list(self._nodes_of_budget.pop(budget, ()))] = 0
             nodes = state.node_of[list(paid ^ self._paid)]
             self.versions[nodes[nodes >= 0]] = 0
-        self._ledger_moment, self._allowed, self._paid = ledger.moment, allowed, paid
+        self._pdb_moment, self._allowed, self._paid = pdb_tracker.moment, allowed, paid
 
     def _lower(self, state: "State", n: int) -> list[int]:
         infos, priority = state.cluster.pods, self._priority
@@ -108,34 +108,40 @@ class PotentialVictims:
         table[:-1, n] = cluster.usage.take(pods, axis=0).sum(axis=0)
         table[-1, n] = len(pods)
 
-    def prepare(self, state: "State", ledger: "Ledger", nodes: Ints) -> None:
+    def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
         """Compute the victim lists that some nodes lack."""
         cluster = state.cluster
         for n in nodes[self.versions[nodes] == 0].tolist():
             lower = sorted(self._lower(state, n), key=self.importance.ranks.item)
-            for j in lower if ledger.allowed else ():
-                for budget in ledger.charges(j):
+            for j in lower if pdb_tracker.allowed else ():
+                for budget in pdb_tracker.charges(j):
                     self._nodes_of_budget.setdefault(budget, set()).add(n)
-            if kept := protected(cluster, state, lower, self._priority, ledger):
-                lower = [j for j in lower if j not in kept]
+            if protected_pods := protected(cluster, state, lower, self._priority, pdb_tracker):
+                lower = [j for j in lower if j not in protected_pods]
                 self._sum_into(self.evictable_usage, n, cluster, lower)
             else:
                 self.evictable_usage[:, n] = self.usage[:, n]
-            if breaking := violating(cluster, state, lower, self._priority, ledger):
-                lower.sort(key=lambda j: j not in breaking)
+            if violating_pods := violating(cluster, state, lower, self._priority, pdb_tracker):
+                lower.sort(key=lambda j: j not in violating_pods)
             if len(lower) > self._pods.shape[1]:
                 self._pods = np.pad(self._pods, ((0, 0), (0, len(lower) - self._pods.shape[1])))
             self._pods[n, : len(lower)] = lower
-            self._sizes[n], self._breaking[n], self.versions[n] = len(lower), len(breaking), next(_versions)
+            self._sizes[n], self._n_violating[n], self.versions[n] = (
+                len(lower),
+                len(violating_pods),
+                next(_versions),
+            )
 
     def on(self, nodes: Ints) -> VictimList:
         """Return the evictable pods of some prepared nodes."""
         sizes = self._sizes[nodes]
-        at = np.arange(len(nodes)).repeat(sizes)
-        turns = np.arange(len(at)) - (sizes.cumsum() - sizes)[at]
-        there = nodes[at]
+        positions = np.arange(len(nodes)).repeat(sizes)
+        turns = np.arange(len(positions)) - (sizes.cumsum() - sizes)[positions]
+        victim_nodes = nodes[positions]
         return VictimList(
-            self._pods.take(there * self._pods.shape[1] + turns), at, turns < self._breaking[there]
+            self._pods.take(victim_nodes * self._pods.shape[1] + turns),
+            positions,
+            turns < self._n_violating[victim_nodes],
         )
 
 
@@ -147,7 +153,7 @@ class PotentialVictimsByPriority:
     def __init__(self) -> None:
         self._cached: dict[int, PotentialVictims] = {}
 
-    def of(self, state: "State", i: int, ledger: "Ledger") -> PotentialVictims:
+    def of(self, state: "State", i: int, pdb_tracker: "PdbTracker") -> PotentialVictims:
         """Return the current potential victims of pod i."""
         cluster = state.cluster
         priority = cluster.pods[i].priority
@@ -157,5 +163,5 @@ class PotentialVictimsByPriority:
         if len(self._cached) >= _MAX_PRIORITIES:
             del self._cached[next(iter(self._cached))]
         self._cached[priority] = victims
-        victims.follow(state, ledger)
+        victims.follow(state, pdb_tracker)
         return victims

@@ -11,10 +11,10 @@ if TYPE_CHECKING:
 Entries = list[tuple[FilterPlugin, Any]]
 """The filter plugins, in order, each with its PreFilter result."""
 
-_TO_COME: Final = object()
+_PLACEHOLDER: Final = object()
 
 
-class Settled:
+class CachedPreFilter:
     """One class of pods.
 
     Parameters
@@ -23,36 +23,36 @@ class Settled:
         The plugins that filter, in order.
     outside : bool[N] or None
         The nodes that are not considered.
-    learnt : mapping
+    constant_data : mapping
         The data of each state-independent plugin.
-    moving : list of FilterPlugin
+    stateful : list of FilterPlugin
         The state-dependent plugins, in order.
     """
 
-    __slots__ = ("_filters", "_learnt", "_patterns", "moving", "outside")
+    __slots__ = ("_constant_data", "_filters", "_patterns", "outside", "stateful")
 
     def __init__(
         self,
         filters: Sequence[FilterPlugin],
         outside: "Bools | None",
-        learnt: Mapping[str, Any],
-        moving: list[FilterPlugin],
+        constant_data: Mapping[str, Any],
+        stateful: list[FilterPlugin],
     ) -> None:
         self._filters = filters
-        self._learnt = learnt
+        self._constant_data = constant_data
         self._patterns: dict[tuple[str, ...], tuple[Entries, list[int], bool]] = {}
         self.outside = outside
-        self.moving = moving
+        self.stateful = stateful
 
-    def with_data(self, found: Mapping[str, Any]) -> tuple[Entries, bool]:
+    def with_data(self, variable_data: Mapping[str, Any]) -> tuple[Entries, bool]:
         """Return the entries of a cycle, and whether any plugin runs only on nodes that pass the others.
 
         Parameters
         ----------
-        found : mapping
-            Data by plugin, of those of `moving` that did not skip.
+        variable_data : mapping
+            Data by plugin, of those of `stateful` that did not skip.
         """
-        names = tuple(found)
+        names = tuple(variable_data)
         pattern = self._patterns.get(names)
         if pattern is None:
             pattern = self._patterns[names] = self._pattern(names)
@@ -61,12 +61,14 @@ class Settled:
             entries = entries.copy()
             for k in places:
                 plugin = entries[k][0]
-                entries[k] = (plugin, found[plugin.name])
+                entries[k] = (plugin, variable_data[plugin.name])
         return entries, in_turn
 
     def _pattern(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
         """Return the entries without their variable data, the positions of that data, and `with_data`."""
-        learnt = {**self._learnt, **dict.fromkeys(names, _TO_COME)}
-        entries = [(plugin, learnt[plugin.name]) for plugin in self._filters if plugin.name in learnt]
-        places = [k for k, (_, data) in enumerate(entries) if data is _TO_COME]
+        data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
+        entries = [
+            (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
+        ]
+        places = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
         return entries, places, any(plugin.in_turn for plugin, _ in entries)

@@ -22,12 +22,12 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.message import fit_error
 from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
-from .budget_ledger import Ledger
+from .budget_ledger import PdbTracker
 from .candidate_cost import Candidate, CandidateCost, cost_of
 from .dry_runs import DryRuns, screen
 from .failure_groups import failure_keys
 from .filter_result import FilterResult
-from .group_victims import nodes_with_whole_groups, units_of
+from .group_victims import nodes_with_atomic_groups, units_of
 from .node_filter import NodeFilter
 from .reprieve_order import protected, violating
 
@@ -66,7 +66,7 @@ class Preemption:
         Why eviction limits (`models.eviction_limits`) prevent the preemption.
     failed : dict
         The statuses computed so far for nodes that were tried and failed.
-    judged : bool[N]
+    failed_in_bulk : bool[N]
         Failed nodes whose status is not yet computed. Preemption cannot help on the remaining nodes.
     retry : callable
         Computes the status of such a node; valid until the state changes.
@@ -78,7 +78,7 @@ class Preemption:
     ineligible: str = ""
     limited: str = ""
     failed: dict[int, Status] = field(default_factory=dict)
-    judged: Bools | None = None
+    failed_in_bulk: Bools | None = None
     retry: Callable[[int], Candidate | Status] | None = None
     keys: Callable[[Ints], Ints] | None = None
 
@@ -94,8 +94,13 @@ class Preemption:
         if self.limited:
             return f"preemption: {self.limited}"
         statuses = Counter(self.failed.values())
-        if self.retry is not None and self.keys is not None and self.judged is not None and self.judged.any():
-            nodes = self.judged.nonzero()[0]
+        if (
+            self.retry is not None
+            and self.keys is not None
+            and self.failed_in_bulk is not None
+            and self.failed_in_bulk.any()
+        ):
+            nodes = self.failed_in_bulk.nonzero()[0]
             _, first, sizes = np.unique(self.keys(nodes), return_index=True, return_counts=True)
             for n, size in zip(nodes[first].tolist(), sizes.tolist(), strict=True):
                 status = self.retry(n)
@@ -106,7 +111,7 @@ class Preemption:
 
 
 def preempt(
-    framework: "Framework", state: "State", i: int, result: FilterResult, ledger: Ledger
+    framework: "Framework", state: "State", i: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Preemption:
     """Look for the node where pod i costs the least.
 
@@ -120,7 +125,7 @@ def preempt(
         The preemptor.
     result : FilterResult
         Its verdicts in this state.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets; not changed.
     """
     cluster = framework.cluster
@@ -129,81 +134,100 @@ def preempt(
         return Preemption(ineligible=ineligible)
     if cluster.snapshot.limits.evictions == 0:
         return Preemption(limited=NO_EVICTIONS)
-    retry = partial(dry_run, framework, state, i, result=result, ledger=ledger)
-    judged: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    retry = partial(dry_run, framework, state, i, result=result, pdb_tracker=pdb_tracker)
+    failed_in_bulk: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
     outcome = Preemption(
-        judged=judged, retry=retry, keys=partial(failure_keys, framework, state, i, result, ledger)
+        failed_in_bulk=failed_in_bulk,
+        retry=retry,
+        keys=partial(failure_keys, framework, state, i, result, pdb_tracker),
     )
     args = cast("DefaultPreemptionArgs", framework.profile.args(names.DEFAULT_PREEMPTION))
     potential = np.flatnonzero(result.codes == Code.UNSCHEDULABLE.value)
     if (
         cluster.pods[i].priority <= cluster.lowest_priority
-        and nodes_with_whole_groups(cluster, state) is None
+        and nodes_with_atomic_groups(cluster, state) is None
     ):
-        judged[potential], outcome.keys = True, np.zeros_like  # no node has a victim
+        failed_in_bulk[potential], outcome.keys = True, np.zeros_like  # no node has a victim
         return outcome
-    screening = screen(framework, state, i, result, ledger, potential)
-    judged[potential[screening.hopeless]] = True
+    screening = screen(framework, state, i, result, pdb_tracker, potential)
+    failed_in_bulk[potential[screening.hopeless]] = True
     promising = np.flatnonzero(~screening.hopeless)
-    wanted = max(
+    min_candidates = max(
         cluster.n_nodes * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
     )
-    size = wanted + wanted // 8  # nodes at once: often enough, and not many more than that
+    size = min_candidates + min_candidates // 8  # nodes at once: often enough, and not many more than that
     best: tuple[CandidateCost, Candidate | int] | None = None
-    found, clean = 0, False
+    n_candidates, has_clean_candidate = 0, False
     for start in range(0, len(promising), size):
         places = promising[start : start + size]
         nodes = potential[places]
-        together = DryRuns(framework, state, i, result, ledger, nodes, screening.at(places))
-        helps = together.helps.copy()
-        broken = together.violations.copy()
-        for place in np.flatnonzero(~together.judged).tolist():
-            if _enough(helps[:place], broken[:place], found, clean=clean, wanted=wanted) is not None:
+        batch = DryRuns(framework, state, i, result, pdb_tracker, nodes, screening.subset(places))
+        helps = batch.helps.copy()
+        violations = batch.violations.copy()
+        for place in np.flatnonzero(~batch.decided).tolist():
+            if (
+                _stop_position(
+                    helps[:place],
+                    violations[:place],
+                    n_candidates,
+                    has_clean_candidate=has_clean_candidate,
+                    min_candidates=min_candidates,
+                )
+                is not None
+            ):
                 break
-            tried = retry(int(nodes[place]))
-            if isinstance(tried, Status):
-                outcome.failed[int(nodes[place])] = tried
+            candidate = retry(int(nodes[place]))
+            if isinstance(candidate, Status):
+                outcome.failed[int(nodes[place])] = candidate
                 continue
-            helps[place], broken[place] = True, tried.violations
-            cost = cost_of(cluster, tried)
+            helps[place], violations[place] = True, candidate.violations
+            cost = cost_of(cluster, candidate)
             if best is None or cost < best[0]:
-                best = cost, tried
-        end = _enough(helps, broken, found, clean=clean, wanted=wanted)
-        mine = np.flatnonzero(together.helps[:end])
-        if mine.size:
-            cost, place = together.least(mine)
+                best = cost, candidate
+        end = _stop_position(
+            helps,
+            violations,
+            n_candidates,
+            has_clean_candidate=has_clean_candidate,
+            min_candidates=min_candidates,
+        )
+        helpful = np.flatnonzero(batch.helps[:end])
+        if helpful.size:
+            cost, place = batch.cheapest(helpful)
             if best is None or cost < best[0]:
                 best = cost, int(nodes[place])
         if end is not None:
             break
-        judged[nodes[together.judged & ~together.helps]] = True
-        found += int(helps.sum())
-        clean |= bool((broken[helps] == 0).any())
+        failed_in_bulk[nodes[batch.decided & ~batch.helps]] = True
+        n_candidates += int(helps.sum())
+        has_clean_candidate |= bool((violations[helps] == 0).any())
     if best is not None:
         chosen = retry(best[1]) if isinstance(best[1], int) else best[1]
         assert isinstance(chosen, Candidate)  # dry runs on many nodes at once agree with those on one
-        if ledger.within_limits(chosen.victims):
+        if pdb_tracker.within_limits(chosen.victims):
             outcome.best = chosen
         else:
             outcome.limited = LIMITED
     return outcome
 
 
-def _enough(helps: Bools, broken: Ints, found: int, *, clean: bool, wanted: int) -> int | None:
+def _stop_position(
+    helps: Bools, violations: Ints, n_candidates: int, *, has_clean_candidate: bool, min_candidates: int
+) -> int | None:
     """Return after how many of some nodes there are enough candidates, one without violations among them.
 
     Parameters
     ----------
     helps : bool[K]
-    broken : int64[K]
+    violations : int64[K]
         How many budgets each candidate's victims break.
-    found : int
-        How many candidates there are already; `clean` says whether one of them is without violations.
+    n_candidates : int
+        How many candidates there are already; `has_clean_candidate` says whether one of them is without violations.
     """
-    if found + len(helps) < wanted:
+    if n_candidates + len(helps) < min_candidates:
         return None
-    done = clean | np.logical_or.accumulate(helps & (broken == 0))
-    done &= found + np.cumsum(helps) >= wanted
+    done = has_clean_candidate | np.logical_or.accumulate(helps & (violations == 0))
+    done &= n_candidates + np.cumsum(helps) >= min_candidates
     return int(done.argmax()) + 1 if done.any() else None
 
 
@@ -228,12 +252,12 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
 
 
 def dry_run(
-    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, ledger: Ledger
+    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Candidate | Status:
     """Find the victims on one node; a status if no eviction there helps."""
-    whole = nodes_with_whole_groups(framework.cluster, state)
-    if whole is not None and whole[n]:
-        return _dry_run_of_units(framework, state, i, n, result, ledger)
+    has_atomic_group = nodes_with_atomic_groups(framework.cluster, state)
+    if has_atomic_group is not None and has_atomic_group[n]:
+        return _dry_run_of_units(framework, state, i, n, result, pdb_tracker)
     pods = framework.cluster.pods
     priority = pods[i].priority
     lower = [j for j in state.pods_on(n) if pods[j].priority < priority]
@@ -247,22 +271,22 @@ def dry_run(
     if not status.ok:
         return status
     lower.sort(key=lambda j: (-pods[j].priority, pods[j].start))
-    kept = protected(framework.cluster, state, lower, priority, ledger)
-    if kept:
-        for j in kept:
+    protected_pods = protected(framework.cluster, state, lower, priority, pdb_tracker)
+    if protected_pods:
+        for j in protected_pods:
             node.add(j)
         if not node.passes(nominated):
-            return guarded_by(framework.cluster, kept)
-        lower = [j for j in lower if j not in kept]
-    breaking = violating(framework.cluster, state, lower, priority, ledger)
+            return guarded_by(framework.cluster, protected_pods)
+        lower = [j for j in lower if j not in protected_pods]
+    violating_pods = violating(framework.cluster, state, lower, priority, pdb_tracker)
     victims: list[int] = []
     violations = 0
-    for j in (*(j for j in lower if j in breaking), *(j for j in lower if j not in breaking)):
+    for j in (*(j for j in lower if j in violating_pods), *(j for j in lower if j not in violating_pods)):
         node.add(j)
         if not node.passes(nominated):
             node.remove(j)
             victims.append(j)
-            violations += j in breaking
+            violations += j in violating_pods
     if not victims:
         # With all pods back the node is as it was when Filter rejected it.
         raise InternalError(f"{pods[i].key}: node {framework.cluster.node_names[n]} passes without a victim")
@@ -271,44 +295,48 @@ def dry_run(
 
 
 def _dry_run_of_units(
-    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, ledger: Ledger
+    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Candidate | Status:
     """Find the victims on a node with a pod that is evicted with its group, as `dry_run` does."""
     cluster, pods = framework.cluster, framework.cluster.pods
     priority = pods[i].priority
-    every = [unit for unit in units_of(cluster, state, state.pods_on(n)) if unit.priority < priority]
-    if not every:
+    all_units = [unit for unit in units_of(cluster, state, state.pods_on(n)) if unit.priority < priority]
+    if not all_units:
         return NO_VICTIMS
-    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, ledger)
-    lower = [unit for unit in every if kept.isdisjoint(unit.pods)]
+    protected_pods = protected(
+        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
+    )
+    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
     node = NodeFilter(cluster, state, result.cycle, n)
     nominated = state.nominations.beside(i, n)
-    here = {unit: [j for j in unit.pods if state.node_of[j] == n] for unit in every}
-    for j in (j for unit in every for j in here[unit]):
+    on_node = {unit: [j for j in unit.pods if state.node_of[j] == n] for unit in all_units}
+    for j in (j for unit in all_units for j in on_node[unit]):
         node.remove(j)
     status = node.run(nominated)
     if not status.ok:
         return status
-    for j in (j for unit in every if unit not in lower for j in here[unit]):
+    for j in (j for unit in all_units if unit not in lower for j in on_node[unit]):
         node.add(j)
-    if kept and not node.passes(nominated):
-        return guarded_by(cluster, kept)
-    breaking = violating(cluster, state, [j for unit in lower for j in unit.pods], priority, ledger)
+    if protected_pods and not node.passes(nominated):
+        return guarded_by(cluster, protected_pods)
+    violating_pods = violating(
+        cluster, state, [j for unit in lower for j in unit.pods], priority, pdb_tracker
+    )
     victims: list[int] = []
-    for unit in sorted(lower, key=lambda unit: breaking.isdisjoint(unit.pods)):
-        for j in here[unit]:
+    for unit in sorted(lower, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
+        for j in on_node[unit]:
             node.add(j)
         if not node.passes(nominated):
-            for j in here[unit]:
+            for j in on_node[unit]:
                 node.remove(j)
             victims += unit.pods
     victims.sort(key=lambda j: (-pods[j].priority, pods[j].start))
-    return Candidate(n, tuple(victims), len(breaking.intersection(victims)))
+    return Candidate(n, tuple(victims), len(violating_pods.intersection(victims)))
 
 
-def guarded_by(cluster: "Cluster", kept: Collection[int]) -> Status:
+def guarded_by(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
     """Return why no eviction helps where pods that are guarded, or spared by a limit, have to stay."""
-    guard = min((guard for j in kept if (guard := cluster.pods[j].guard) is not None), default=None)
+    guard = min((guard for j in protected_pods if (guard := cluster.pods[j].guard) is not None), default=None)
     if guard is None:
         return NOT_HELPFUL
     return Status(Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, (GUARDED.format(guard=guard),))

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..plugins.base import FilterPlugin
     from ..state.state import State
     from .filter_result import FilterResult
-    from .nominated_pods import Mattering
+    from .nominated_pods import RelevantPods
 
 _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
@@ -25,9 +25,9 @@ def hopeless(
     state: "State",
     i: int,
     nodes: Ints,
-    matters: "Mattering | None",
+    relevant: "RelevantPods | None",
     pods: Ints,
-    at: Ints,
+    positions: Ints,
     without: tuple[str, ...] = (),
 ) -> tuple[Bools, bool]:
     """Return where a filter other than NodeResourcesFit rejects pod i even after some pods have left.
@@ -41,12 +41,12 @@ def hopeless(
         The preemptor.
     nodes : int64[K]
         Ascending.
-    matters : Mattering or None
+    relevant : RelevantPods or None
         The pods that matter to other filters than NodeResourcesFit.
-    pods, at : int64[M]
+    pods, positions : int64[M]
         The pods that leave, and the place of each one's node among the nodes.
     without : tuple of str
-        Further filters to ignore; `matters` must ignore them too.
+        Further filters to ignore; `relevant` must ignore them too.
 
     Returns
     -------
@@ -54,26 +54,32 @@ def hopeless(
     exact : bool
         Whether the other nodes pass. If not, that is known only of those that no pod leaves.
     """
-    changes = [(pods, at, np.full(len(pods), -1, dtype=np.int64))]
-    coming, where = nominated_mattering(state, i, nodes, matters)
-    if coming.size:
-        joined = (pods, coming), (at, where), (changes[0][2], np.ones(len(coming), dtype=np.int64))
-        both, places, by = (np.concatenate(two) for two in joined)
-        changes.append((both, places, by))
-    affected = matters.filters if matters is not None and (pods.size or coming.size) else frozenset()
+    changes = [(pods, positions, np.full(len(pods), -1, dtype=np.int64))]
+    nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
+    if nominees.size:
+        joined = (
+            (pods, nominees),
+            (positions, nominee_positions),
+            (changes[0][2], np.ones(len(nominees), dtype=np.int64)),
+        )
+        changed_pods, places, signs = (np.concatenate(two) for two in joined)
+        changes.append((changed_pods, places, signs))
+    affected = relevant.filters if relevant is not None and (pods.size or nominees.size) else frozenset()
     failed, exact = np.zeros(len(nodes), dtype=np.bool_), True
     for plugin, data in result.cycle.entries:
         if plugin.name not in affected:
             if not isinstance(plugin, NodeResourcesFit) and plugin.name not in without:
                 failed |= ~plugin.passing(data, state, i)[nodes]
             continue
-        found = [v for change in changes if (v := plugin.judge_after(data, nodes, *change)) is not None]
-        for verdicts in found:
+        results = [v for change in changes if (v := plugin.judge_after(data, nodes, *change)) is not None]
+        for verdicts in results:
             failed |= verdicts != 0
-        if len(found) < len(changes):
-            exact, same = False, np.bincount(at, minlength=len(nodes)) == 0
+        if len(results) < len(changes):
+            exact, same = False, np.bincount(positions, minlength=len(nodes)) == 0
             failed |= same & ~plugin.passing(data, state, i)[nodes]
-            for place in set(where[same[where] & ~failed[where]].tolist()):
+            for place in set(
+                nominee_positions[same[nominee_positions] & ~failed[nominee_positions]].tolist()
+            ):
                 failed[place] = _rejects(plugin, data, state, i, int(nodes[place]))
     return failed, exact
 
@@ -86,17 +92,17 @@ def _rejects(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) 
     return plugin.check(fork) != 0
 
 
-def nominated_mattering(
-    state: "State", i: int, nodes: Ints, matters: "Mattering | None"
+def relevant_nominees(
+    state: "State", i: int, nodes: Ints, relevant: "RelevantPods | None"
 ) -> tuple[Ints, Ints]:
     """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
-    if matters is None or not state.nominated:
+    if relevant is None or not state.nominated:
         return _NONE, _NONE
-    return located(*state.nominations.among(i, matters.pods), nodes)
+    return located(*state.nominations.among(i, relevant.pods), nodes)
 
 
-def located(pods: Ints, there: Ints, nodes: Ints) -> tuple[Ints, Ints]:
-    """Return the pods whose node (`there`) is among some ascending nodes, and its position among them."""
-    places = nodes.searchsorted(there)
-    asked = nodes.take(places, mode="clip") == there
-    return pods[asked], places[asked]
+def located(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
+    """Return the pods whose node (`pod_nodes`) is among some ascending nodes, and its position among them."""
+    places = nodes.searchsorted(pod_nodes)
+    is_included = nodes.take(places, mode="clip") == pod_nodes
+    return pods[is_included], places[is_included]

@@ -13,7 +13,7 @@ from ..rules.queue_preemption import victim_class
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .budget_ledger import Ledger
+    from .budget_ledger import PdbTracker
 
 
 def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority: int) -> list[int]:
@@ -28,45 +28,47 @@ def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority:
 
 
 def protected(
-    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, ledger: "Ledger"
+    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
 ) -> frozenset[int]:
     """Return the pods that must stay: guarded pods beyond their budgets, and pods spared by a limit.
 
     From the least important up, a guarded pod may be evicted only while each of its budgets has allowance
     left after the earlier potential victims. Pods that a queueing system may preempt are left to it.
     """
-    limit = spared(cluster)
-    kept: set[int] = set() if limit is None else {j for j in lower if limit[j] and not state.terminating[j]}
-    kept.update(j for j in lower if victim_class(cluster, j))
+    never_evict = spared(cluster)
+    protected_pods: set[int] = (
+        set() if never_evict is None else {j for j in lower if never_evict[j] and not state.terminating[j]}
+    )
+    protected_pods.update(j for j in lower if victim_class(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
     for j in reversed(lower) if guarded else ():
-        if state.terminating[j] or j in kept:
+        if state.terminating[j] or j in protected_pods:
             continue
-        charges = ledger.charges(j)
-        if j in guarded and any(used.get(b, 0) >= ledger.allowed[b] for b in charges):
-            kept.add(j)
+        charges = pdb_tracker.charges(j)
+        if j in guarded and any(used.get(b, 0) >= pdb_tracker.allowed[b] for b in charges):
+            protected_pods.add(j)
             continue
         for b in charges:
             used[b] = used.get(b, 0) + 1
-    return frozenset(kept)
+    return frozenset(protected_pods)
 
 
 def violating(
-    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, ledger: "Ledger"
+    cluster: "Cluster", state: "State", lower: Sequence[int], priority: int, pdb_tracker: "PdbTracker"
 ) -> frozenset[int]:
     """Return the pods whose eviction would break a budget, were all of `lower` evicted, best first.
 
     Guarded pods are charged first, because only unguarded pods may violate a budget.
     """
-    if not ledger.allowed:
+    if not pdb_tracker.allowed:
         return frozenset()
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
-    found: set[int] = set()
+    violating_pods: set[int] = set()
     for j in sorted(lower, key=lambda j: j not in guarded) if guarded else lower:
-        for b in ledger.charges(j):
+        for b in pdb_tracker.charges(j):
             used[b] = used.get(b, 0) + 1
-            if used[b] > ledger.allowed[b]:
-                found.add(j)
-    return frozenset(found)
+            if used[b] > pdb_tracker.allowed[b]:
+                violating_pods.add(j)
+    return frozenset(violating_pods)

@@ -20,14 +20,14 @@ from ..plugins.node_affinity import NodeAffinity
 from ..plugins.queue_quota import QueueQuota
 from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
-from .capacity_dry_runs import RoomRunsByClass
+from .capacity_dry_runs import CapacityDryRunsByClass
 from .class_view import ClassView, ClassViews
 from .cycle_state import CycleState
 from .filter_result import STATUS_OUTSIDE, FilterResult
 from .node_filter import NodeFilter
-from .nominated_pods import Mattering, NominatedPods
+from .nominated_pods import NominatedPods, RelevantPods
 from .potential_victims import PotentialVictimsByPriority
-from .pre_filter_cache import Settled
+from .pre_filter_cache import CachedPreFilter
 from .static_masks import StaticMasks
 from .verdicts import OUTSIDE, PASSED
 
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
 
-_MOST_MATTERING: Final = 2**21
+_MAX_RELEVANT_PODS: Final = 2**21
 """The number of pods that `Framework.matters` caches over all classes; then all are forgotten."""
 
 
@@ -48,7 +48,7 @@ class Framework:
     cluster : Cluster
     profile : Profile
     potential_victims : PotentialVictimsByPriority
-    room_runs : RoomRunsByClass
+    capacity_dry_runs : CapacityDryRunsByClass
     last_failed : bool
         Whether the latest cycle found no node, so that the next one will probably need all verdicts too.
     """
@@ -56,22 +56,22 @@ class Framework:
     def __init__(self, cluster: "Cluster", profile: Profile) -> None:
         self.cluster = cluster
         self.profile = profile
-        made: dict[str, Plugin] = {
+        plugins: dict[str, Plugin] = {
             name: factory(cluster, profile.args(name))
             for name, factory in (FACTORIES | {QueueQuota.name: QueueQuota}).items()
             if any(name in profile.points[point] for point in (PRE_FILTER, FILTER, SCORE))
         }
 
-        def at(point: str) -> list[Plugin]:
-            return [made[name] for name in profile.points[point]]
+        def plugins_at(point: str) -> list[Plugin]:
+            return [plugins[name] for name in profile.points[point]]
 
-        self._pre_filters = [p for p in at(PRE_FILTER) if isinstance(p, FilterPlugin)]
+        self._pre_filters = [p for p in plugins_at(PRE_FILTER) if isinstance(p, FilterPlugin)]
         lost, unscored = profile.lost(FILTER, PRE_FILTER), profile.lost(SCORE, PRE_SCORE)
         filters = (
             p if p in self._pre_filters else without_pre_filter(cluster, p, lost=p.name in lost)
-            for p in at(FILTER)
+            for p in plugins_at(FILTER)
         )
-        scorers = (LostScore(cluster, p.name) if p.name in unscored else p for p in at(SCORE))
+        scorers = (LostScore(cluster, p.name) if p.name in unscored else p for p in plugins_at(SCORE))
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
         self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
@@ -81,14 +81,14 @@ class Framework:
         self._static_masks = StaticMasks(
             cluster, self._binding, self._order, self._filters, self._pre_filters
         )
-        self._settled: dict[int, Settled | None] = {}
+        self._cached_pre_filters: dict[int, CachedPreFilter | None] = {}
         self._last: tuple[int, int, CycleState] | None = None
-        self._matters: dict[Hashable, Mattering | None] = {}
-        self._matters_size = 0
+        self._relevant: dict[Hashable, RelevantPods | None] = {}
+        self._relevant_size = 0
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self.potential_victims = PotentialVictimsByPriority()
         self.last_failed = False
-        self.room_runs = RoomRunsByClass()
+        self.capacity_dry_runs = CapacityDryRunsByClass()
 
     def pre_filter(self, state: "State", i: int) -> CycleState:
         """Run PreFilter for pod i.
@@ -101,12 +101,16 @@ class Framework:
         if last is not None and last[0] == state.version and last[1] == cls:
             return last[2]
         cycle = CycleState(i)
-        alike = self.cluster.pods[i].but_claims
-        settled = self._settled[alike] if alike in self._settled else self._settle(state, i)
+        claimless_class = self.cluster.pods[i].but_claims
+        constant = (
+            self._cached_pre_filters[claimless_class]
+            if claimless_class in self._cached_pre_filters
+            else self._cache_pre_filters(state, i)
+        )
         order = self._order
-        if settled is not None:
-            cycle.outside, order = settled.outside, settled.moving
-        learnt: dict[str, Any] = {}
+        if constant is not None:
+            cycle.outside, order = constant.outside, constant.stateful
+        data_by_plugin: dict[str, Any] = {}
         for plugin in order:
             data = plugin.pre_filter(state, i)
             if isinstance(data, Status):
@@ -114,36 +118,38 @@ class Framework:
                 if data.code in (Code.UNRESOLVABLE, Code.ERROR):
                     break
             elif data is not None:
-                learnt[plugin.name] = data
-        if settled is not None:
-            cycle.entries, cycle.in_turn = settled.with_data(learnt)
+                data_by_plugin[plugin.name] = data
+        if constant is not None:
+            cycle.entries, cycle.in_turn = constant.with_data(data_by_plugin)
         else:
             cycle.entries = [
-                (plugin, learnt[plugin.name]) for plugin in self._filters if plugin.name in learnt
+                (plugin, data_by_plugin[plugin.name])
+                for plugin in self._filters
+                if plugin.name in data_by_plugin
             ]
             cycle.in_turn = any(plugin.in_turn for plugin, _ in cycle.entries)
         self._last = (state.version, cls, cycle)
         return cycle
 
-    def _settle(self, state: "State", i: int) -> Settled | None:
+    def _cache_pre_filters(self, state: "State", i: int) -> CachedPreFilter | None:
         """Run the constant PreFilters, once for equivalent pods; None if they reject the pod.
 
         A rejection is reported in plugin order, since another plugin's may come first. Claims are never
         settled.
         """
         cls = self.cluster.pods[i].but_claims
-        settled = [plugin for plugin in self._order if plugin.is_settled(i)]
-        found = {plugin.name: plugin.pre_filter(state, i) for plugin in settled}
-        if any(isinstance(data, Status) for data in found.values()):
-            self._settled[cls] = None
+        constant = [plugin for plugin in self._order if plugin.is_settled(i)]
+        results = {plugin.name: plugin.pre_filter(state, i) for plugin in constant}
+        if any(isinstance(data, Status) for data in results.values()):
+            self._cached_pre_filters[cls] = None
         else:
             affinity = [p for p in self._pre_filters if isinstance(p, NodeAffinity)]
-            named = affinity[0].nodes(i) if affinity and found[affinity[0].name] is not None else None
-            learnt = {name: data for name, data in found.items() if data is not None}
-            moving = [plugin for plugin in self._order if plugin not in settled]
+            named = affinity[0].nodes(i) if affinity and results[affinity[0].name] is not None else None
+            data_by_plugin = {name: data for name, data in results.items() if data is not None}
+            stateful = [plugin for plugin in self._order if plugin not in constant]
             outside = None if named is None else ~named
-            self._settled[cls] = Settled(self._filters, outside, learnt, moving)
-        return self._settled[cls]
+            self._cached_pre_filters[cls] = CachedPreFilter(self._filters, outside, data_by_plugin, stateful)
+        return self._cached_pre_filters[cls]
 
     def filter_all(
         self, state: "State", i: int, *, nominated: bool = False, within: Bools | None = None
@@ -162,23 +168,29 @@ class Framework:
         """
         cycle = self.pre_filter(state, i)
         n_nodes = self.cluster.n_nodes
-        by = np.full(n_nodes, PASSED, dtype=np.int8)
+        rejected_by = np.full(n_nodes, PASSED, dtype=np.int8)
         verdicts = np.zeros(n_nodes, dtype=np.uint8)
         if cycle.rejected is None:
             if cycle.outside is not None:
-                by[cycle.outside] = OUTSIDE
-            passed = by == PASSED
+                rejected_by[cycle.outside] = OUTSIDE
+            passed = rejected_by == PASSED
             for k, (plugin, data) in enumerate(cycle.entries):
-                found = plugin.filter_passed(data, state, i, passed if within is None else passed & within)
-                if np.count_nonzero(found):
-                    rejected = np.logical_and(found, passed).nonzero()[0]
-                    by[rejected], verdicts[rejected], passed[rejected] = k, found[rejected], False
+                plugin_verdicts = plugin.filter_passed(
+                    data, state, i, passed if within is None else passed & within
+                )
+                if np.count_nonzero(plugin_verdicts):
+                    rejected = np.logical_and(plugin_verdicts, passed).nonzero()[0]
+                    rejected_by[rejected], verdicts[rejected], passed[rejected] = (
+                        k,
+                        plugin_verdicts[rejected],
+                        False,
+                    )
         if not (nominated and state.nominated and cycle.rejected is None):
-            return FilterResult(cycle, state, by, verdicts)
-        nominated_pods = NominatedPods(state, i, cycle, self.matters(cycle))
-        left = nominated_pods.reject(state, by, verdicts)
-        result = FilterResult(cycle, state, by, verdicts, nominated_pods)
-        for n in left.tolist():
+            return FilterResult(cycle, state, rejected_by, verdicts)
+        nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
+        unchecked = nominated_pods.reject(state, rejected_by, verdicts)
+        result = FilterResult(cycle, state, rejected_by, verdicts, nominated_pods)
+        for n in unchecked.tolist():
             status = NodeFilter(self.cluster, state, cycle, n).run(state.nominations.beside(i, n))
             if not status.ok:
                 result.override(n, status)
@@ -202,17 +214,17 @@ class Framework:
             verdict = plugin.permits(fork)
             if verdict:
                 return plugin.status(fork, verdict)
-        return self._binding.refusal(state, i) or SUCCESS
+        return self._binding.error(state, i) or SUCCESS
 
     def bindable(self, state: "State", i: int, *, nominated: bool = False) -> Ints:
         """Return the nodes to which pod i may be bound now; `nominated` as in `filter_all`."""
-        if self._binding.refusal(state, i) is not None:
+        if self._binding.error(state, i) is not None:
             return np.zeros(0, dtype=np.int64)
         return self.filter_all(state, i, nominated=nominated).feasible
 
     def binding_error(self, state: "State", i: int) -> Status | None:
         """Return the node-independent Reserve or PreBind error of pod i, or None."""
-        return self._binding.refusal(state, i)
+        return self._binding.error(state, i)
 
     def filter_nominated(self, state: "State", i: int, n: int) -> Status:
         """Filter one node for pod i with the pods nominated to it, and without them."""
@@ -237,19 +249,19 @@ class Framework:
                 return plugin.post_filter(data, state, i, result.rejected_by(plugin.name))
         return NOTHING_FREED
 
-    def matters(self, cycle: CycleState, without: tuple[str, ...] = ()) -> Mattering | None:
+    def relevant_pods(self, cycle: CycleState, without: tuple[str, ...] = ()) -> RelevantPods | None:
         """Return which pods matter to a filter other than NodeResourcesFit; shared, None for none.
 
         It is the same for every pod of a class in every state, as long as the same filters run. The filters
         named in `without` are ignored.
         """
         key = (self.cluster.pods[cycle.pod].cls, *(p.name for p, _ in cycle.entries if p.name not in without))
-        if key not in self._matters:
-            if self._matters_size > _MOST_MATTERING:
+        if key not in self._relevant:
+            if self._relevant_size > _MAX_RELEVANT_PODS:
                 self.forget_pods()
-            found = self._matters[key] = Mattering.of(cycle, without)
-            self._matters_size += 0 if found is None else len(found.pods)
-        return self._matters[key]
+            relevant = self._relevant[key] = RelevantPods.of(cycle, without)
+            self._relevant_size += 0 if relevant is None else len(relevant.pods)
+        return self._relevant[key]
 
     def view(self, state: "State", i: int) -> ClassView | None:
         """Return the per-node results of pod i's class; None if its filters must run individually."""
@@ -277,16 +289,16 @@ class Framework:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
         if state.nominated and passed.any():
-            nominated_pods = NominatedPods(state, i, cycle, self.matters(cycle))
+            nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
             passed = passed.copy()
             passed[nominated_pods.full(state, passed)] = False
-            judged = nominated_pods.judge_mixed(state)
-            if judged is not None:
-                passed[nominated_pods.mixed[judged.by != PASSED]] = False
+            mixed_verdicts = nominated_pods.filter_mixed(state)
+            if mixed_verdicts is not None:
+                passed[nominated_pods.mixed[mixed_verdicts.rejected_by != PASSED]] = False
                 return passed
             for n in nominated_pods.mixed[passed[nominated_pods.mixed]].tolist():
-                beside = state.nominations.beside(i, n)
-                passed[n] = NodeFilter(self.cluster, state, cycle, n).passes(beside)
+                nominees = state.nominations.beside(i, n)
+                passed[n] = NodeFilter(self.cluster, state, cycle, n).passes(nominees)
         return passed
 
     def first(self, view: ClassView, state: "State", i: int) -> int | None:
@@ -336,11 +348,11 @@ class Framework:
             plugin.follow_taints(nodes)
         self._static_masks.forget()
         self._last = None
-        self._views.recast(nodes)
+        self._views.mark_changed(nodes)
 
     def forget_pods(self) -> None:
         """Clear the per-pod caches after pods of existing classes were added."""
-        self._last, self._matters, self._matters_size = None, {}, 0
+        self._last, self._relevant, self._relevant_size = None, {}, 0
 
     def static_mask(self, i: int) -> Bools:
         """Return where pod i passes the filters that do not depend on other pods; bool[N], shared."""

@@ -41,7 +41,7 @@ class StaticMasks:
         self._binding = binding
         self._order, self._filters, self._pre_filters = order, filters, pre_filters
         self._masks: dict[int, Bools] = {}
-        self._but_claims: dict[int, Bools] = {}
+        self._by_claimless_class: dict[int, Bools] = {}
         self._pool = ArrayPool()
 
     def of(self, i: int) -> Bools:
@@ -57,13 +57,13 @@ class StaticMasks:
     def forget(self) -> None:
         """Clear all masks, so that the filters run again."""
         self._masks.clear()
-        self._but_claims.clear()
+        self._by_claimless_class.clear()
         self._pool = ArrayPool()
 
     def _passed(self, i: int) -> Bools:
         """Return where pod i passes, if no plugin refuses it wherever it goes."""
-        alike = self._cluster.pods[i].but_claims
-        mask = self._but_claims.get(alike)
+        claimless_class = self._cluster.pods[i].but_claims
+        mask = self._by_claimless_class.get(claimless_class)
         if mask is None:
             mask = np.ones(self._cluster.n_nodes, dtype=np.bool_)
             for plugin in self._order:
@@ -81,5 +81,5 @@ class StaticMasks:
                     named = plugin.nodes(i)
                     if named is not None:
                         mask &= named
-            mask = self._but_claims[alike] = self._pool.shared(mask)
+            mask = self._by_claimless_class[claimless_class] = self._pool.shared(mask)
         return mask

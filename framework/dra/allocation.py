@@ -14,7 +14,7 @@ from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from ...models.kubernetes.quantity import format_quantity, parse_quantity
 from .capacity import Amounts
-from .claims import Want
+from .claims import Alternative
 from .devices import Device, DeviceId, qualified
 
 _SHARES: Final = uuid.UUID("6f6f8f9a-0d0e-5b0c-9d2b-0b9a3f1f2f10")
@@ -24,13 +24,13 @@ _NAME: Final = "metadata.name"
 class Pick(NamedTuple):
     """A device chosen for a request, with the capacity consumed if it is shared (else None)."""
 
-    want: Want
+    alternative: Alternative
     device: Device
-    taken: Amounts | None
+    consumed: Amounts | None
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class DeviceResult:
     """A device that serves a request.
 
     Attributes
@@ -39,7 +39,7 @@ class Result:
         `request` or `request/alternative`.
     share : str
         The id of its share of a device that several allocations hold; empty for a device of its own.
-    taken : tuple of (str, Fraction)
+    consumed : tuple of (str, Fraction)
         The amount consumed of each of the device's capacities, by full name.
     """
 
@@ -47,7 +47,7 @@ class Result:
     id: DeviceId
     admin: bool = False
     share: str = ""
-    taken: tuple[tuple[str, Fraction], ...] = ()
+    consumed: tuple[tuple[str, Fraction], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,14 +56,14 @@ class Allocation:
 
     Attributes
     ----------
-    results : tuple of Result
+    results : tuple of DeviceResult
     selector : NodeSelector or None
         The nodes from which they are reached; None for all.
     failed : bool
         Whether binding failed or took too long: then they are reached from nowhere (`binding_conditions`).
     """
 
-    results: tuple[Result, ...]
+    results: tuple[DeviceResult, ...]
     selector: NodeSelector | None = None
     failed: bool = False
 
@@ -83,7 +83,7 @@ class Allocation:
         return [_document(result) for result in self.results]
 
 
-def _document(result: Result) -> dict[str, Any]:
+def _document(result: DeviceResult) -> dict[str, Any]:
     written: dict[str, Any] = {
         "request": result.request,
         "driver": result.id.driver,
@@ -94,10 +94,10 @@ def _document(result: Result) -> dict[str, Any]:
         written["adminAccess"] = True
     if result.share:
         written["shareID"] = result.share
-    if result.taken:
-        own = f"{result.id.driver}/"
+    if result.consumed:
+        prefix = f"{result.id.driver}/"
         written["consumedCapacity"] = {
-            name.removeprefix(own): format_quantity(amount) for name, amount in result.taken
+            name.removeprefix(prefix): format_quantity(amount) for name, amount in result.consumed
         }
     return written
 
@@ -105,13 +105,13 @@ def _document(result: Result) -> dict[str, Any]:
 def read(model: api.AllocationResult, *, failed: bool = False) -> Allocation:
     """Read an allocation from a claim's status."""
     results = tuple(
-        Result(
+        DeviceResult(
             request=item.request,
             id=DeviceId(item.driver, item.pool, item.device),
             admin=item.admin_access,
             share=item.share_id or "",
-            taken=tuple(
-                (qualified(name, item.driver), taken) for name, taken in item.consumed_capacity.items()
+            consumed=tuple(
+                (qualified(name, item.driver), amount) for name, amount in item.consumed_capacity.items()
             ),
         )
         for item in model.devices.results
@@ -132,17 +132,17 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
     """
     picks = list(picks)
     results = tuple(
-        Result(
-            request=pick.want.result,
+        DeviceResult(
+            request=pick.alternative.result,
             id=pick.device.id,
-            admin=pick.want.admin,
+            admin=pick.alternative.admin,
             # Upstream draws a random id; this one is the same whenever the same is decided.
-            share="" if pick.taken is None else str(uuid.uuid5(_SHARES, f"{claim} {k} {pick.device.id}")),
-            taken=tuple((pick.taken or {}).items()),
+            share="" if pick.consumed is None else str(uuid.uuid5(_SHARES, f"{claim} {k} {pick.device.id}")),
+            consumed=tuple((pick.consumed or {}).items()),
         )
         for k, pick in enumerate(picks)
     )
-    return Allocation(results, reach_of([pick.device for pick in picks], node))
+    return Allocation(results, node_selector_for([pick.device for pick in picks], node))
 
 
 def reread(
@@ -159,29 +159,29 @@ def reread(
         The node for which they were chosen.
     """
     results = tuple(
-        Result(
+        DeviceResult(
             request=item["request"],
             id=DeviceId(item["driver"], item["pool"], item["device"]),
             admin=bool(item.get("adminAccess")),
             share=item.get("shareID", ""),
-            taken=tuple(
+            consumed=tuple(
                 (qualified(name, item["driver"]), parse_quantity(amount))
                 for name, amount in item.get("consumedCapacity", {}).items()
             ),
         )
         for item in document
     )
-    return Allocation(results, reach_of([device_of(result.id) for result in results], node))
+    return Allocation(results, node_selector_for([device_of(result.id) for result in results], node))
 
 
 @lru_cache(maxsize=1 << 14)
-def _only(node: str) -> NodeSelector:
+def _single_node_selector(node: str) -> NodeSelector:
     """Select a node by its name."""
     name = NodeSelectorRequirement(key=_NAME, operator="In", values=(node,))
     return NodeSelector(node_selector_terms=(NodeSelectorTerm(match_fields=(name,)),))
 
 
-def reach_of(devices: Iterable[Device], node: str) -> NodeSelector | None:
+def node_selector_for(devices: Iterable[Device], node: str) -> NodeSelector | None:
     """Say from which nodes devices are reached: the node of a local one, else all of their own conditions.
 
     `node` is the name of the one for which they were chosen.
@@ -191,7 +191,7 @@ def reach_of(devices: Iterable[Device], node: str) -> NodeSelector | None:
     for device in devices:
         item = device.spec if device.slice.per_device else device.slice.spec
         if item.node_name or device.spec.binds_to_node:
-            return _only(node)
+            return _single_node_selector(node)
         if item.node_selector is not None:
             for term in item.node_selector.node_selector_terms:
                 fields.update(dict.fromkeys(term.match_fields))

@@ -14,8 +14,8 @@ from ..definitions.arrays import Bools, Ints
 from .allocation import Pick
 from .claims import ClaimSpec
 from .inventory import Inventory
-from .search import FaultyPools, Manner, SearchError, SearchTimeout, allocate
-from .selection import Refusal
+from .search import AllocatorOptions, InvalidPoolsError, SearchError, SearchTimeout, allocate
+from .selection import AllocatorError
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .state import ClaimState
 
 FITS: Final = 0
-NO_ROOM: Final = 1
+NO_FIT: Final = 1
 TIMEOUT: Final = 3
 ERROR: Final = 4
 FAULTY: Final = 5
@@ -31,100 +31,100 @@ FAULTY: Final = 5
 NEVER: Final = -1
 
 
-class Answer(NamedTuple):
+class AllocatorResult(NamedTuple):
     """The allocator's answer on one node.
 
     Attributes
     ----------
     verdict : int
-        `FITS`, `NO_ROOM`, `TIMEOUT`, `ERROR` or `FAULTY`.
+        `FITS`, `NO_FIT`, `TIMEOUT`, `ERROR` or `FAULTY`.
     picks : tuple of tuple of Pick
         The devices of each claim, if they fit.
     claim : int
         The place of the claim that an error is about.
-    refusal : Refusal or None
+    error : AllocatorError or None
         The error.
     """
 
     verdict: int
     picks: tuple[tuple[Pick, ...], ...] = ()
     claim: int = 0
-    refusal: Refusal | None = None
+    error: AllocatorError | None = None
 
 
-class Answers:
+class AllocationCache:
     """The answers to some claims, by node.
 
     Parameters
     ----------
     inventory : Inventory
     specs : sequence of ClaimSpec
-    manner : Manner
+    options : AllocatorOptions
     """
 
-    def __init__(self, inventory: Inventory, specs: Sequence[ClaimSpec], manner: Manner) -> None:
+    def __init__(self, inventory: Inventory, specs: Sequence[ClaimSpec], options: AllocatorOptions) -> None:
         self._inventory = inventory
-        self._manner = manner
-        self._permitted: Answers | None = None
+        self._options = options
+        self._permitted: AllocationCache | None = None
         self._specs = tuple(specs)
         n_nodes = len(inventory.pools_of_nodes)
         self._verdicts: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         self._moments: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
-        self._found: list[Answer | None] = [None] * n_nodes
+        self._results: list[AllocatorResult | None] = [None] * n_nodes
 
     @property
-    def permitted(self) -> "Answers":
+    def permitted(self) -> "AllocationCache":
         """The result under the rules alone; the same if the release's search loses no counters."""
-        if not self._manner.lost_counters:
+        if not self._options.lost_counters:
             return self
         if self._permitted is None:
-            manner = self._manner._replace(lost_counters=False)
-            self._permitted = Answers(self._inventory, self._specs, manner)
+            options = self._options._replace(lost_counters=False)
+            self._permitted = AllocationCache(self._inventory, self._specs, options)
         return self._permitted
 
-    def at(self, claims: "ClaimState", n: int) -> Answer:
+    def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Return the answer on node n."""
         moment = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
-        found = self._found[n]
-        if found is None or self._moments[n] != moment:
-            found = self._found[n] = self.ask(claims, n)
-            self._verdicts[n] = found.verdict
+        result = self._results[n]
+        if result is None or self._moments[n] != moment:
+            result = self._results[n] = self.ask(claims, n)
+            self._verdicts[n] = result.verdict
             self._moments[n] = moment
-        return found
+        return result
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
         newest = claims.stamps[self._inventory.pools_of_nodes].max(axis=1)
         for n in np.flatnonzero(nodes & (newest != self._moments)).tolist():
-            self.at(claims, n)
+            self.on_node(claims, n)
         return self._verdicts
 
     def exhausted(self, claims: "ClaimState", n: int) -> list[tuple[str, Fraction, Fraction]]:
         """Return the counters that alone exclude node n for the claims: label, value, remainder."""
         inventory = self._inventory
         view, counters = inventory.view(n), inventory.counters
-        found = []
+        exhausted = []
         for number in sorted(
             {number for pool in view.pools for device in pool.devices for number, _ in device.counters}
         ):
             freed = counters.without_limit(number)
-            if allocate(view, self._specs, claims, freed, self._manner) is not None:
-                held = (amount for i, amount in counters.takers[number].items() if claims.held(i))
+            if allocate(view, self._specs, claims, freed, self._options) is not None:
+                amounts = (amount for i, amount in counters.consumers[number].items() if claims.held(i))
                 value = counters.values[number]
-                found.append((counters.labels[number], value, value - sum(held, Fraction(0))))
-        return found
+                exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
+        return exhausted
 
-    def ask(self, claims: "ClaimState", n: int) -> Answer:
+    def ask(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Ask the allocator about node n; the answer is not kept."""
-        if self._inventory.fault:
-            return Answer(ERROR, refusal=Refusal(self._inventory.fault))
+        if self._inventory.error:
+            return AllocatorResult(ERROR, error=AllocatorError(self._inventory.error))
         try:
             view, counters = self._inventory.view(n), self._inventory.counters
-            picks = allocate(view, self._specs, claims, counters, self._manner)
+            picks = allocate(view, self._specs, claims, counters, self._options)
         except SearchTimeout:
-            return Answer(TIMEOUT)
-        except FaultyPools:
-            return Answer(FAULTY)
+            return AllocatorResult(TIMEOUT)
+        except InvalidPoolsError:
+            return AllocatorResult(FAULTY)
         except SearchError as error:
-            return Answer(ERROR, claim=error.claim, refusal=error.refusal)
-        return Answer(NO_ROOM) if picks is None else Answer(FITS, tuple(map(tuple, picks)))
+            return AllocatorResult(ERROR, claim=error.claim, error=error.error)
+        return AllocatorResult(NO_FIT) if picks is None else AllocatorResult(FITS, tuple(map(tuple, picks)))

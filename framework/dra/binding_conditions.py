@@ -21,11 +21,11 @@ def has_failed(claim: api.ResourceClaim, now: datetime) -> bool:
     allocation = claim.status.allocation
     if allocation is None:
         return False
-    known = {(item.driver, item.pool, item.device, item.share_id): item for item in claim.status.devices}
+    statuses = {(item.driver, item.pool, item.device, item.share_id): item for item in claim.status.devices}
     for result in allocation.devices.results:
         if not result.binding_conditions:
             continue
-        status = known.get((result.driver, result.pool, result.device, result.share_id))
+        status = statuses.get((result.driver, result.pool, result.device, result.share_id))
         true = set() if status is None else {c.type for c in status.conditions if c.status == "True"}
         if not true.isdisjoint(result.binding_failure_conditions):
             return True

@@ -8,38 +8,38 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from .devices import Device, View
-from .selection import Refusal, Selection
+from .selection import AllocatorError, Selection
 
 
-class Candidate(NamedTuple):
+class DeviceCandidate(NamedTuple):
     """A matching device, or an error that ends a search which reaches it.
 
     An error is skipped if its `device` is in use. A pool's error has no device.
     """
 
     device: Device | None
-    refusal: Refusal | None
+    error: AllocatorError | None
 
 
-def candidates(view: View, selection: Selection | None) -> tuple[Candidate, ...]:
+def candidates(view: View, selection: Selection | None) -> tuple[DeviceCandidate, ...]:
     """Return the candidates of a selection; none for a class that does not exist."""
     if selection is None:
         return ()
-    found: tuple[Candidate, ...] | None = view.found.get(selection.number)
-    if found is None:
-        found = view.found[selection.number] = tuple(_look(view, selection))
-    return found
+    matches: tuple[DeviceCandidate, ...] | None = view.found.get(selection.number)
+    if matches is None:
+        matches = view.found[selection.number] = tuple(_scan(view, selection))
+    return matches
 
 
-def _look(view: View, selection: Selection) -> Iterator[Candidate]:
+def _scan(view: View, selection: Selection) -> Iterator[DeviceCandidate]:
     for pool in view.pools:
         if pool.invalid and not view.tolerant:
-            yield Candidate(None, Refusal(f"pool {pool.name} is invalid: {pool.invalid}"))
+            yield DeviceCandidate(None, AllocatorError(f"pool {pool.name} is invalid: {pool.invalid}"))
         for device in pool.devices:
             if device.hidden:
                 continue
-            answer = selection.answer(device)
-            if isinstance(answer, Refusal):
-                yield Candidate(device, answer)
-            elif answer and device.reached_from(view.node):
-                yield Candidate(device, None)
+            match = selection.match(device)
+            if isinstance(match, AllocatorError):
+                yield DeviceCandidate(device, match)
+            elif match and device.reached_from(view.node):
+                yield DeviceCandidate(device, None)

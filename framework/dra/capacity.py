@@ -19,29 +19,29 @@ Amounts = dict[str, Fraction]
 """By fully qualified name of the capacity."""
 
 
-def rounded(asked: Fraction | None, capacity: api.DeviceCapacity) -> Fraction | None:
+def rounded(requested: Fraction | None, capacity: api.DeviceCapacity) -> Fraction | None:
     """Return the amount consumed of a capacity; None if its policy allows no sufficient amount."""
     policy = capacity.request_policy
     if policy is None:
-        return capacity.value if asked is None else asked
-    if asked is None:
-        asked = capacity.value if policy.default is None else policy.default
+        return capacity.value if requested is None else requested
+    if requested is None:
+        requested = capacity.value if policy.default is None else policy.default
         if policy.default is not None:
-            return asked
+            return requested
     if policy.valid_range is not None:
-        return _in_range(asked, policy.valid_range)
+        return _in_range(requested, policy.valid_range)
     if policy.valid_values:
-        return min((value for value in policy.valid_values if value >= asked), default=None)
-    return asked
+        return min((value for value in policy.valid_values if value >= requested), default=None)
+    return requested
 
 
-def _in_range(asked: Fraction, allowed: api.CapacityRequestPolicyRange) -> Fraction | None:
-    least = allowed.min if allowed.min is not None else Fraction(0)
-    taken = max(asked, least)
+def _in_range(requested: Fraction, allowed: api.CapacityRequestPolicyRange) -> Fraction | None:
+    minimum = allowed.min if allowed.min is not None else Fraction(0)
+    amount = max(requested, minimum)
     if allowed.step:
-        steps = -((least - taken) // allowed.step)
-        taken = least + steps * allowed.step
-    return None if allowed.max is not None and taken > allowed.max else taken
+        steps = -((minimum - amount) // allowed.step)
+        amount = minimum + steps * allowed.step
+    return None if allowed.max is not None and amount > allowed.max else amount
 
 
 def capacities(device: api.Device, driver: str) -> dict[str, api.DeviceCapacity]:
@@ -50,7 +50,7 @@ def capacities(device: api.Device, driver: str) -> dict[str, api.DeviceCapacity]
     return {qualified(name, driver): capacity for name, capacity in spelled}
 
 
-def taken(device: api.Device, driver: str, asked: Mapping[str, Fraction]) -> Amounts | None:
+def consumption(device: api.Device, driver: str, requested: Mapping[str, Fraction]) -> Amounts | None:
     """Return the amount that a request consumes of each capacity of a device.
 
     Returns
@@ -58,13 +58,13 @@ def taken(device: api.Device, driver: str, asked: Mapping[str, Fraction]) -> Amo
     dict or None
         None if the device lacks a capacity that is asked for, or cannot give an amount that is enough.
     """
-    have = capacities(device, driver)
-    wanted = {qualified(name, driver): amount for name, amount in asked.items()}
-    if not wanted.keys() <= have.keys():
+    available = capacities(device, driver)
+    by_full_name = {qualified(name, driver): amount for name, amount in requested.items()}
+    if not by_full_name.keys() <= available.keys():
         return None
     amounts: Amounts = {}
-    for name, capacity in have.items():
-        amount = rounded(wanted.get(name), capacity)
+    for name, capacity in available.items():
+        amount = rounded(by_full_name.get(name), capacity)
         if amount is None or amount > capacity.value:
             return None
         amounts[name] = amount

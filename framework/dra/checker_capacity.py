@@ -6,24 +6,26 @@ from fractions import Fraction
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.quantity import format_quantity
-from .allocation import Allocation, Result
-from .checker_view import Id, Served, ServedDevices, Want
+from .allocation import Allocation, DeviceResult
+from .checker_view import AnyRequest, Id, PublishedDevice, ServedDevices
 
 
-def can_give(want: Want, served: Served) -> bool:
+def can_give(request: AnyRequest, served: PublishedDevice) -> bool:
     """Whether a device has the capacities that a request needs, ignoring other consumers."""
-    asked = want.capacity.requests if want.capacity is not None else {}
+    requests = request.capacity.requests if request.capacity is not None else {}
     capacities = _capacities(served)
-    for name, amount in asked.items():
+    for name, amount in requests.items():
         capacity = capacities.get(_full(served.driver, name))
         if capacity is None or amount > capacity.value:
             return False
     return True
 
 
-def of_result(where: str, want: Want, served: Served, result: Result, *, shared: bool) -> Iterator[str]:
+def of_result(
+    where: str, request: AnyRequest, served: PublishedDevice, result: DeviceResult, *, shared: bool
+) -> Iterator[str]:
     """Find the faults in one result's consumption of its device's capacities."""
-    if not can_give(want, served):
+    if not can_give(request, served):
         yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
         yield (
@@ -32,16 +34,16 @@ def of_result(where: str, want: Want, served: Served, result: Result, *, shared:
         )
     if not shared:
         return
-    taken = dict(result.taken)
-    asked = want.capacity.requests if want.capacity is not None else {}
-    wanted = {_full(served.driver, name): amount for name, amount in asked.items()}
+    consumed = dict(result.consumed)
+    requests = request.capacity.requests if request.capacity is not None else {}
+    requested = {_full(served.driver, name): amount for name, amount in requests.items()}
     for name, capacity in _capacities(served).items():
-        amount = taken.get(name)
+        amount = consumed.get(name)
         if amount is None:
             yield f"{where} consumes no {name} of {result.id}"
-        elif amount < wanted.get(name, 0) or not _legal(amount, capacity):
+        elif amount < requested.get(name, 0) or not _legal(amount, capacity):
             yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id}: not a valid amount"
-        elif name not in wanted and amount != _unasked(capacity):
+        elif name not in requested and amount != _default_amount(capacity):
             yield f"{where} consumes {format_quantity(amount)} of {name} of {result.id} without requesting it"
 
 
@@ -50,14 +52,14 @@ def _legal(amount: Fraction, capacity: api.DeviceCapacity) -> bool:
     if policy is None or amount == policy.default:
         return True
     if policy.valid_range is not None:
-        least, most, step = policy.valid_range.min or 0, policy.valid_range.max, policy.valid_range.step
-        if amount < least or (most is not None and amount > most):
+        minimum, maximum, step = policy.valid_range.min or 0, policy.valid_range.max, policy.valid_range.step
+        if amount < minimum or (maximum is not None and amount > maximum):
             return False
-        return not step or (amount - least) % step == 0
+        return not step or (amount - minimum) % step == 0
     return not policy.valid_values or amount in policy.valid_values
 
 
-def _unasked(capacity: api.DeviceCapacity) -> Fraction:
+def _default_amount(capacity: api.DeviceCapacity) -> Fraction:
     policy = capacity.request_policy
     return capacity.value if policy is None or policy.default is None else policy.default
 
@@ -78,77 +80,77 @@ def faults(
     blamed = frozenset(new)
     fresh: set[Id] = {result.id for key in new for result in allocations[key].results}
     served = {
-        Served(item, device).id: Served(item, device)
+        PublishedDevice(item, device).id: PublishedDevice(item, device)
         for item in devices.slices
         for device in item.spec.devices
     }
-    alone: Counter[Id] = Counter()
-    shares: dict[Id, list[Result]] = {}
+    exclusive: Counter[Id] = Counter()
+    shares: dict[Id, list[DeviceResult]] = {}
     for key, allocation in allocations.items():
-        own: Counter[Id] = Counter()
+        in_claim: Counter[Id] = Counter()
         for result in allocation.results:
             share = bool(result.share) and devices.sharing
-            own[result.id] += not share
+            in_claim[result.id] += not share
             if share and not result.admin:
                 shares.setdefault(result.id, []).append(result)
             elif not result.admin:
-                alone[result.id] += 1
+                exclusive[result.id] += 1
         if key in blamed:
-            yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in own.items() if n > 1)
+            yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in in_claim.items() if n > 1)
     shared = {id_ for id_ in fresh if id_ not in served or devices.shared(served[id_].device)}
     for id_ in fresh:
         # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
         # looks for shares on shareable devices.
-        holders = alone[id_] + (id_ in shared and id_ in shares)
+        holders = exclusive[id_] + (id_ in shared and id_ in shares)
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
     for id_ in shared & shares.keys() & served.keys():
         yield from _capacity_faults(served[id_], shares[id_])
     if devices.partitions:
-        yield from _counter_faults(devices.slices, {*alone, *shares}, fresh)
+        yield from _counter_faults(devices.slices, {*exclusive, *shares}, fresh)
 
 
-def _capacity_faults(served: Served, shares: Sequence[Result]) -> Iterator[str]:
+def _capacity_faults(served: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
     for name, capacity in _capacities(served).items():
-        total = sum((dict(result.taken).get(name, Fraction(0)) for result in shares), Fraction(0))
+        total = sum((dict(result.consumed).get(name, Fraction(0)) for result in shares), Fraction(0))
         if total > capacity.value:
-            have, want = format_quantity(capacity.value), format_quantity(total)
-            yield f"device {'/'.join(served.id)}: {want} of {name} consumed, but the capacity is {have}"
+            available, consumed = format_quantity(capacity.value), format_quantity(total)
+            yield f"device {'/'.join(served.id)}: {consumed} of {name} consumed, but the capacity is {available}"
 
 
-def _counter_faults(slices: Sequence[api.ResourceSlice], held: set[Id], fresh: set[Id]) -> Iterator[str]:
+def _counter_faults(slices: Sequence[api.ResourceSlice], allocated: set[Id], fresh: set[Id]) -> Iterator[str]:
     total: dict[tuple[str, ...], Fraction] = {}
     value: dict[tuple[str, ...], Fraction] = {}
     touched: set[tuple[str, ...]] = set()
     for item in slices:
         spec = item.spec
         pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
-        home = (*pool, item.name) if spec.devices else pool
+        scope = (*pool, item.name) if spec.devices else pool
         for counter_set in spec.shared_counters:
             for name, counter in counter_set.counters.items():
-                value[*home, counter_set.name, name] = counter.value
-        home = (*pool, item.name) if spec.shared_counters else pool
+                value[*scope, counter_set.name, name] = counter.value
+        scope = (*pool, item.name) if spec.shared_counters else pool
         for device in spec.devices:
             id_ = (spec.driver, spec.pool.name, device.name)
-            if id_ not in held:
+            if id_ not in allocated:
                 continue
-            for taken in device.consumes_counters:
-                for name, counter in taken.counters.items():
-                    key = (*home, taken.counter_set, name)
+            for consumption in device.consumes_counters:
+                for name, counter in consumption.counters.items():
+                    key = (*scope, consumption.counter_set, name)
                     total[key] = total.get(key, Fraction(0)) + counter.value
                     if id_ in fresh:
                         touched.add(key)
     for key in touched:
         if total[key] > value.get(key, Fraction(0)):
-            have, want = format_quantity(value.get(key, Fraction(0))), format_quantity(total[key])
-            yield f"counter {'/'.join(key)}: {want} consumed, but the capacity is {have}"
+            available, consumed = format_quantity(value.get(key, Fraction(0))), format_quantity(total[key])
+            yield f"counter {'/'.join(key)}: {consumed} consumed, but the capacity is {available}"
 
 
 def _full(driver: str, name: str) -> str:
     return name if "/" in name else f"{driver}/{name}"
 
 
-def _capacities(served: Served) -> dict[str, api.DeviceCapacity]:
+def _capacities(served: PublishedDevice) -> dict[str, api.DeviceCapacity]:
     capacity, driver = served.device.capacity, served.driver
     short = {_full(driver, name): item for name, item in capacity.items() if "/" not in name}
     return short | {name: item for name, item in capacity.items() if "/" in name}

@@ -40,9 +40,9 @@ class ServedPools:
 
     Parameters
     ----------
-    taking_part : sequence of ResourceSlice
+    enabled : sequence of ResourceSlice
         Without those that need a gate which is off.
-    every : sequence of ResourceSlice
+    all_slices : sequence of ResourceSlice
     release : Release
     partitions : bool
         Whether devices may share counters.
@@ -50,108 +50,121 @@ class ServedPools:
 
     def __init__(
         self,
-        taking_part: Sequence[api.ResourceSlice],
-        every: Sequence[api.ResourceSlice],
+        enabled: Sequence[api.ResourceSlice],
+        all_slices: Sequence[api.ResourceSlice],
         release: "Release",
         *,
         partitions: bool,
     ) -> None:
-        self._whole = release.whole_pools
+        self._validates_whole_pools = release.whole_pools
         self._partitions = partitions
-        self._pools = _sorted(taking_part)
-        self._every = _sorted(every)
+        self._pools = _by_pool(enabled)
+        self._all_pools = _by_pool(all_slices)
         # By name of the node that alone sees them; pools that more may see are under "".
         self._numbered: dict[str, list[tuple[int, tuple[str, str]]]] = {}
         for number, (name, slices) in enumerate(self._pools.items()):
-            homes = {_home(item) for item in slices}
-            for home in {""} if "" in homes else homes:
-                self._numbered.setdefault(home, []).append((number, name))
+            node_names = {_only_node(item) for item in slices}
+            for node_name in {""} if "" in node_names else node_names:
+                self._numbered.setdefault(node_name, []).append((number, name))
 
     def of(self, node: "Node", sees: Sees) -> Iterator[ServedPool]:
         """Iterate over the pools that a node sees."""
-        mine = sorted((*self._numbered.get("", ()), *self._numbered.get(node.name, ())))
-        for name, slices in ((name, self._pools[name]) for _, name in mine):
-            found = self._judged(name, slices, node, sees) if self._whole else _seen(name, slices, node, sees)
-            if found is not None:
-                yield found
+        candidates = sorted((*self._numbered.get("", ()), *self._numbered.get(node.name, ())))
+        for name, slices in ((name, self._pools[name]) for _, name in candidates):
+            pool = (
+                self._pool_from_all(name, slices, node, sees)
+                if self._validates_whole_pools
+                else _pool_from_visible(name, slices, node, sees)
+            )
+            if pool is not None:
+                yield pool
 
-    def _judged(
+    def _pool_from_all(
         self, name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
     ) -> ServedPool | None:
         """Validate a pool using all its slices; an incomplete or inconsistent pool offers no device."""
-        seen = [
+        visible = [
             item
             for item in slices
-            if (item.spec.node_name in (None, "", node.name) if _counts(item) else sees(node, item))
+            if (item.spec.node_name in (None, "", node.name) if _is_counter_slice(item) else sees(node, item))
         ]
-        if not seen:
+        if not visible:
             return None
-        newest = max(item.spec.pool.generation for item in seen)
-        seen = [item for item in seen if item.spec.pool.generation == newest]
-        members = [item for item in self._every[name] if item.spec.pool.generation == newest]
-        wanted = seen[0].spec.pool.resource_slice_count
-        if len(seen) == wanted:
-            members = seen
-        elif any(item.spec.pool.generation > newest for item in self._every[name]):
+        newest = max(item.spec.pool.generation for item in visible)
+        visible = [item for item in visible if item.spec.pool.generation == newest]
+        members = [item for item in self._all_pools[name] if item.spec.pool.generation == newest]
+        expected = visible[0].spec.pool.resource_slice_count
+        if len(visible) == expected:
+            members = visible
+        elif any(item.spec.pool.generation > newest for item in self._all_pools[name]):
             return None
-        complete = len(members) == wanted
-        usable = complete and self._fits(seen, members)
-        return ServedPool(name, [item for item in seen if usable and item.spec.devices], complete)
+        complete = len(members) == expected
+        usable = complete and self._is_consistent(visible, members)
+        return ServedPool(name, [item for item in visible if usable and item.spec.devices], complete)
 
-    def _fits(self, seen: list[api.ResourceSlice], members: list[api.ResourceSlice]) -> bool:
-        names = Counter(device.name for item in seen for device in item.spec.devices)
+    def _is_consistent(self, visible: list[api.ResourceSlice], members: list[api.ResourceSlice]) -> bool:
+        names = Counter(device.name for item in visible for device in item.spec.devices)
         if any(number > 1 for number in names.values()):
             return False
         if not self._partitions:
             return True
-        sets = Counter(found.name for item in seen if _counts(item) for found in item.spec.shared_counters)
-        known = {
-            (found.name, counter)
-            for item in seen
-            if _counts(item)
-            for found in item.spec.shared_counters
-            for counter in found.counters
+        sets = Counter(
+            counter_set.name
+            for item in visible
+            if _is_counter_slice(item)
+            for counter_set in item.spec.shared_counters
+        )
+        declared = {
+            (counter_set.name, counter)
+            for item in visible
+            if _is_counter_slice(item)
+            for counter_set in item.spec.shared_counters
+            for counter in counter_set.counters
         }
         return all(number == 1 for number in sets.values()) and all(
-            (taken.counter_set, counter) in (_declared(item) or known)
+            (consumption.counter_set, counter) in (_declared(item) or declared)
             for item in members
             for device in item.spec.devices
-            for taken in device.consumes_counters
-            for counter in taken.counters
+            for consumption in device.consumes_counters
+            for counter in consumption.counters
         )
 
 
 def _declared(item: api.ResourceSlice) -> set[tuple[str, str]]:
-    return {(found.name, counter) for found in item.spec.shared_counters for counter in found.counters}
+    return {
+        (counter_set.name, counter)
+        for counter_set in item.spec.shared_counters
+        for counter in counter_set.counters
+    }
 
 
-def _home(item: api.ResourceSlice) -> str:
+def _only_node(item: api.ResourceSlice) -> str:
     """Return the only node that can see a slice; empty if other nodes may see it."""
     return "" if item.spec.per_device_node_selection else item.spec.node_name or ""
 
 
-def _counts(item: api.ResourceSlice) -> bool:
+def _is_counter_slice(item: api.ResourceSlice) -> bool:
     """Whether a slice has nothing but counters."""
     return bool(item.spec.shared_counters) and not item.spec.devices
 
 
-def _sorted(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[api.ResourceSlice]]:
-    found: dict[tuple[str, str], list[api.ResourceSlice]] = {}
+def _by_pool(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[api.ResourceSlice]]:
+    pools: dict[tuple[str, str], list[api.ResourceSlice]] = {}
     for item in slices:
-        found.setdefault((item.spec.driver, item.spec.pool.name), []).append(item)
-    return found
+        pools.setdefault((item.spec.driver, item.spec.pool.name), []).append(item)
+    return pools
 
 
-def _seen(
+def _pool_from_visible(
     name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
 ) -> ServedPool | None:
     """Validate a pool using the slices the node sees, or all slices if counters have their own."""
-    apart = [item for item in slices if _counts(item)]
-    seen = [item for item in slices if item not in apart and sees(node, item)]
-    if not seen:
+    counter_slices = [item for item in slices if _is_counter_slice(item)]
+    visible = [item for item in slices if item not in counter_slices and sees(node, item)]
+    if not visible:
         return None
-    newest = max(item.spec.pool.generation for item in (*seen, *apart))
-    everywhere = any(item.spec.pool.generation == newest for item in apart)
-    counted = [item for item in (slices if everywhere else seen) if item.spec.pool.generation == newest]
+    newest = max(item.spec.pool.generation for item in (*visible, *counter_slices))
+    everywhere = any(item.spec.pool.generation == newest for item in counter_slices)
+    counted = [item for item in (slices if everywhere else visible) if item.spec.pool.generation == newest]
     complete = bool(counted) and len(counted) == counted[0].spec.pool.resource_slice_count
     return ServedPool(name, counted, complete)

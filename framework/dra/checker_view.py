@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 Id = tuple[str, str, str]
 """Driver, pool and device."""
 
-Want = api.ExactDeviceRequest | api.DeviceSubRequest
+AnyRequest = api.ExactDeviceRequest | api.DeviceSubRequest
 
 _Place = api.ResourceSliceSpec | api.Device
 """The object that defines which nodes reach devices: a slice, or each of its devices."""
@@ -26,7 +26,7 @@ _Place = api.ResourceSliceSpec | api.Device
 _NAME: Final = "metadata.name"
 
 
-class Served(NamedTuple):
+class PublishedDevice(NamedTuple):
     """A device and the slice that it is in."""
 
     slice_: api.ResourceSlice
@@ -78,38 +78,38 @@ class ServedDevices:
         self._pools = ServedPools(
             self.slices, snapshot.resource_slices, self.release, partitions=self.partitions
         )
-        self._reached: dict[str, dict[Id, Served]] = {}
+        self._reached: dict[str, dict[Id, PublishedDevice]] = {}
 
     def pools(self, node: "Node") -> Iterator[ServedPool]:
         """Iterate over the pools that a node sees."""
         return self._pools.of(node, _sees)
 
-    def reached(self, node: "Node") -> Mapping[Id, Served]:
+    def reached(self, node: "Node") -> Mapping[Id, PublishedDevice]:
         """Return the devices that a node reaches."""
-        found = self._reached.get(node.name)
-        if found is None:
-            every = (
-                Served(item, device)
+        accessible = self._reached.get(node.name)
+        if accessible is None:
+            published = (
+                PublishedDevice(item, device)
                 for pool in self.pools(node)
                 for item in pool.slices
                 for device in item.spec.devices
             )
-            found = {served.id: served for served in every if served.reached_from(node)}
-            self._reached[node.name] = found
-        return found
+            accessible = {served.id: served for served in published if served.reached_from(node)}
+            self._reached[node.name] = accessible
+        return accessible
 
     def shared(self, device: api.Device) -> bool:
         """Whether several claims may have shares of a device."""
         return self.sharing and device.allow_multiple_allocations
 
-    def matches(self, want: Want, served: Served) -> bool:
+    def matches(self, request: AnyRequest, served: PublishedDevice) -> bool:
         """Whether the selectors of a request and its class take a device."""
         if served.device.binding_conditions and not self._binding:
             return False
-        class_ = self._classes.get(want.device_class_name)
-        return class_ is not None and self._takes((*class_.spec.selectors, *want.selectors), served)
+        class_ = self._classes.get(request.device_class_name)
+        return class_ is not None and self._selects((*class_.spec.selectors, *request.selectors), served)
 
-    def tolerated(self, want: Want, served: Served) -> bool:
+    def tolerated(self, request: AnyRequest, served: PublishedDevice) -> bool:
         """Whether a request puts up with all taints of a device."""
         if not self._tainting:
             return True
@@ -120,27 +120,29 @@ class ServedDevices:
                 toleration.key in ("", taint.key)
                 and toleration.effect in ("", taint.effect)
                 and (toleration.operator == "Exists" or toleration.value == taint.value)
-                for toleration in want.tolerations
+                for toleration in request.tolerations
             )
             for taint in taints
         )
 
-    def _tainted(self, rule: api.DeviceTaintRule, served: Served) -> bool:
-        where = rule.spec.device_selector
-        if where is None:
+    def _tainted(self, rule: api.DeviceTaintRule, served: PublishedDevice) -> bool:
+        device_selector = rule.spec.device_selector
+        if device_selector is None:
             return False
-        class_ = self._classes.get(where.device_class_name or "")
-        if where.device_class_name is not None and class_ is None:
+        class_ = self._classes.get(device_selector.device_class_name or "")
+        if device_selector.device_class_name is not None and class_ is None:
             return False
         driver, pool, device = served.id
         return (
-            where.driver in (None, driver)
-            and where.pool in (None, pool)
-            and where.device in (None, device)
-            and self._takes((*(class_.spec.selectors if class_ else ()), *where.selectors), served)
+            device_selector.driver in (None, driver)
+            and device_selector.pool in (None, pool)
+            and device_selector.device in (None, device)
+            and self._selects(
+                (*(class_.spec.selectors if class_ else ()), *device_selector.selectors), served
+            )
         )
 
-    def _takes(self, selectors: Sequence[api.DeviceSelector], served: Served) -> bool:
+    def _selects(self, selectors: Sequence[api.DeviceSelector], served: PublishedDevice) -> bool:
         device, driver = served.device, served.driver
         values = device_values(
             driver,
@@ -161,11 +163,11 @@ class ServedDevices:
         """Return the values that a constraint compares, by type; a single one is a set of one."""
         single = {"int": item.int_value, "bool": item.bool_value, "string": item.string_value}
         single["version"] = item.version_value
-        found = {(name, value) for name, value in single.items() if value is not None}
+        typed_values = {(name, value) for name, value in single.items() if value is not None}
         if self.lists:
             several = {"int": item.ints, "bool": item.bools, "string": item.strings, "version": item.versions}
-            found |= {(name, value) for name, values in several.items() for value in values or ()}
-        return found
+            typed_values |= {(name, value) for name, values in several.items() for value in values or ()}
+        return typed_values
 
     def _value(self, item: api.DeviceAttribute) -> Any:
         if item.version_value is not None:
@@ -179,7 +181,7 @@ class ServedDevices:
         return next((list(values) for values in several if values is not None), None)
 
 
-class Reach:
+class NodeAccess:
     """Cached node sets of devices and node selectors.
 
     Parameters
@@ -190,48 +192,48 @@ class Reach:
 
     def __init__(self, nodes: Mapping[str, "Node"]) -> None:
         self._nodes = nodes
-        self._every = frozenset(nodes)
+        self._all_nodes = frozenset(nodes)
         self._selected: dict[NodeSelector, frozenset[str]] = {}
         self._serving: dict[int, tuple[_Place, frozenset[str]]] = {}
 
     def selected(self, selector: "NodeSelector | None") -> frozenset[str]:
         """Return the names of the nodes that a node selector takes."""
         if selector is None:
-            return self._every
-        found = self._selected.get(selector)
-        if found is None:
-            asked = self._asked(selector)
-            found = frozenset(name for name in asked if _takes(selector, self._nodes[name]))
-            self._selected[selector] = found
-        return found
+            return self._all_nodes
+        nodes = self._selected.get(selector)
+        if nodes is None:
+            candidates = self._candidate_nodes(selector)
+            nodes = frozenset(name for name in candidates if _selects(selector, self._nodes[name]))
+            self._selected[selector] = nodes
+        return nodes
 
-    def serving(self, served: Served) -> frozenset[str]:
+    def serving(self, served: PublishedDevice) -> frozenset[str]:
         """Return the names of the nodes from which a device is reached."""
         spec = served.slice_.spec
         place: _Place = served.device if spec.per_device_node_selection else spec
-        known = self._serving.get(id(place))  # the object is kept beside it, so its id stays its own
-        if known is None:
-            asked = {place.node_name} & self._every if place.node_name else self._every
-            known = place, frozenset(name for name in asked if _names(place, self._nodes[name]))
-            self._serving[id(place)] = known
-        return known[1]
+        entry = self._serving.get(id(place))  # the object is kept beside it, so its id stays its own
+        if entry is None:
+            candidates = {place.node_name} & self._all_nodes if place.node_name else self._all_nodes
+            entry = place, frozenset(name for name in candidates if _names(place, self._nodes[name]))
+            self._serving[id(place)] = entry
+        return entry[1]
 
     def in_order(self, names: Collection[str]) -> list[str]:
         """Return names of nodes in the order of the snapshot."""
         return [name for name in self._nodes if name in names] if names else []
 
-    def _asked(self, selector: "NodeSelector") -> frozenset[str]:
+    def _candidate_nodes(self, selector: "NodeSelector") -> frozenset[str]:
         """Return the nodes to check: those that the terms name, or all if a term names none."""
         named: set[str] = set()
         for term in selector.node_selector_terms:
             fields = [f for f in term.match_fields if f.key == _NAME and f.operator == "In"]
             if not fields:
-                return self._every
+                return self._all_nodes
             named.update(fields[0].values)
-        return self._every & named
+        return self._all_nodes & named
 
 
-def _takes(selector: "NodeSelector", node: "Node") -> bool:
+def _selects(selector: "NodeSelector", node: "Node") -> bool:
     return selector.matches(node.metadata.labels, node.name)
 
 
@@ -239,7 +241,7 @@ def _names(item: _Place, node: "Node") -> bool:
     """Whether a slice or a device names a node."""
     if item.node_name:
         return item.node_name == node.name
-    return bool(item.all_nodes) or (item.node_selector is not None and _takes(item.node_selector, node))
+    return bool(item.all_nodes) or (item.node_selector is not None and _selects(item.node_selector, node))
 
 
 def _sees(node: "Node", item: api.ResourceSlice) -> bool:
@@ -250,10 +252,10 @@ def _sees(node: "Node", item: api.ResourceSlice) -> bool:
 
 def _by_domain(values: Mapping[str, Any], driver: str) -> dict[str, dict[str, Any]]:
     """Group named values by domain; a fully qualified name takes precedence."""
-    found: dict[str, dict[str, Any]] = {}
+    grouped: dict[str, dict[str, Any]] = {}
     for spelled in (False, True):
         for name, value in values.items():
             if ("/" in name) == spelled:
                 domain, short = name.split("/", 1) if spelled else (driver, name)
-                found.setdefault(domain, {})[short] = value
-    return found
+                grouped.setdefault(domain, {})[short] = value
+    return grouped

@@ -12,16 +12,16 @@ from typing import Any, Final
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.features import FeatureGates
-from .capacity import Amounts, taken
+from .capacity import Amounts, consumption
 from .devices import Device
-from .selection import Refusal, Selection, Selections
+from .selection import AllocatorError, Selection, Selections
 
-MOST_RESULTS: Final = 32
+MAX_RESULTS: Final = 32
 """Devices that one claim can hold."""
 
 
 @dataclass(slots=True, eq=False)
-class Want:
+class Alternative:
     """A number of devices of one kind: an exact request, or one alternative of a request.
 
     Attributes
@@ -41,9 +41,9 @@ class Want:
         How many otherwise.
     admin : bool
     tolerations : tuple of DeviceToleration
-    asked : dict
+    capacity_requests : dict
         Capacity requests.
-    fault : Refusal or None
+    error : AllocatorError or None
         Why the allocator rejects it without a search.
     """
 
@@ -56,28 +56,30 @@ class Want:
     count: int
     admin: bool
     tolerations: tuple[api.DeviceToleration, ...]
-    asked: Mapping[str, Fraction]
-    fault: Refusal | None
-    _taken: dict[int, Amounts | None] = field(default_factory=dict)
+    capacity_requests: Mapping[str, Fraction]
+    error: AllocatorError | None
+    _consumption: dict[int, Amounts | None] = field(default_factory=dict)
 
     @property
     def names(self) -> frozenset[str]:
         """The names by which a constraint may refer to it."""
         return frozenset((self.request, self.result))
 
-    def taken(self, device: Device) -> Amounts | None:
+    def consumption(self, device: Device) -> Amounts | None:
         """Return its consumption of a device's capacities; None if the device cannot serve it."""
-        if device.stock not in self._taken:
-            self._taken[device.stock] = taken(device.spec, device.id.driver, self.asked)
-        return self._taken[device.stock]
+        if device.stock not in self._consumption:
+            self._consumption[device.stock] = consumption(
+                device.spec, device.id.driver, self.capacity_requests
+            )
+        return self._consumption[device.stock]
 
 
 @dataclass(slots=True, eq=False)
 class Request:
-    """A request: one `Want`, or the first satisfiable one of several."""
+    """A request: one `Alternative`, or the first satisfiable one of several."""
 
     name: str
-    wants: tuple[Want, ...]
+    alternatives: tuple[Alternative, ...]
     prioritized: bool
 
 
@@ -97,9 +99,9 @@ class Constraint:
     distinct: bool
     requests: frozenset[str]
 
-    def covers(self, want: Want) -> bool:
+    def covers(self, alternative: Alternative) -> bool:
         """Whether the devices of a want count."""
-        return not self.requests or not self.requests.isdisjoint(want.names)
+        return not self.requests or not self.requests.isdisjoint(alternative.names)
 
 
 @dataclass(slots=True, eq=False)
@@ -110,7 +112,7 @@ class ClaimSpec:
     ----------
     number : int
         Equal for equal claims.
-    constraint_fault : Refusal or None
+    constraint_error : AllocatorError or None
         The error for an empty or feature-gated constraint.
     found : dict
         A cache of derived data.
@@ -119,7 +121,7 @@ class ClaimSpec:
     number: int
     requests: tuple[Request, ...]
     constraints: tuple[Constraint, ...]
-    constraint_fault: Refusal | None
+    constraint_error: AllocatorError | None
     found: dict[Any, Any] = field(default_factory=dict)
 
 
@@ -129,19 +131,19 @@ class ClaimSpecs:
     def __init__(self, gates: FeatureGates, selections: Selections) -> None:
         self._gates = gates
         self._selections = selections
-        self._made: dict[str, ClaimSpec] = {}
+        self._specs: dict[str, ClaimSpec] = {}
 
     def of(self, claim: api.DeviceClaim) -> ClaimSpec:
         """Return the form of a claim's `spec.devices`."""
         key = claim.model_dump_json()
-        found = self._made.get(key)
-        if found is None:
-            found = self._made[key] = self._read(claim)
-        return found
+        spec = self._specs.get(key)
+        if spec is None:
+            spec = self._specs[key] = self._read(claim)
+        return spec
 
     def _read(self, claim: api.DeviceClaim) -> ClaimSpec:
         constraints: list[Constraint] = []
-        fault: Refusal | None = None
+        error: AllocatorError | None = None
         distinct = self._gates.enabled("DRAConsumableCapacity")
         for k, item in enumerate(claim.constraints):
             if item.match_attribute is not None:
@@ -150,32 +152,33 @@ class ClaimSpecs:
                 constraints.append(Constraint(item.distinct_attribute, True, frozenset(item.requests)))
             else:
                 text = f", constraint #{k}: empty constraint (unsupported constraint type?)"
-                fault = fault or Refusal(text, of_claim=True)
+                error = error or AllocatorError(text, of_claim=True)
         requests = tuple(self._request(item) for item in claim.requests)
-        return ClaimSpec(len(self._made), requests, tuple(constraints), fault)
+        return ClaimSpec(len(self._specs), requests, tuple(constraints), error)
 
     def _request(self, item: api.DeviceRequest) -> Request:
         if item.exactly is not None:
-            return Request(item.name, (self._want(item.name, "", item.exactly),), prioritized=False)
-        wants = tuple(
-            self._want(item.name, alternative.name, alternative) for alternative in item.first_available
+            return Request(item.name, (self._alternative(item.name, "", item.exactly),), prioritized=False)
+        alternatives = tuple(
+            self._alternative(item.name, alternative.name, alternative)
+            for alternative in item.first_available
         )
-        return Request(item.name, wants, prioritized=True)
+        return Request(item.name, alternatives, prioritized=True)
 
-    def _want(
+    def _alternative(
         self, request: str, alternative: str, item: api.ExactDeviceRequest | api.DeviceSubRequest
-    ) -> Want:
+    ) -> Alternative:
         name = alternative or request
         admin = isinstance(item, api.ExactDeviceRequest) and item.admin_access
-        fault = None
+        error = None
         if item.capacity is not None and not self._gates.enabled("DRAConsumableCapacity"):
             kind = "subrequest" if alternative else "request"
-            fault = (
+            error = (
                 f", {kind} {name}: has capacity requests, but the DRAConsumableCapacity feature is disabled"
             )
         elif admin and not self._gates.enabled("DRAAdminAccess"):
-            fault = f", request {name}: admin access is requested, but the feature is disabled"
-        return Want(
+            error = f", request {name}: admin access is requested, but the feature is disabled"
+        return Alternative(
             name=name,
             request=request,
             result=f"{request}/{alternative}" if alternative else request,
@@ -185,6 +188,6 @@ class ClaimSpecs:
             count=item.count,
             admin=admin,
             tolerations=item.tolerations,
-            asked={} if item.capacity is None else item.capacity.requests,
-            fault=None if fault is None else Refusal(fault, of_claim=True),
+            capacity_requests={} if item.capacity is None else item.capacity.requests,
+            error=None if error is None else AllocatorError(error, of_claim=True),
         )

@@ -19,7 +19,7 @@ class Counters:
     Attributes
     ----------
     values : list of Fraction
-    takers : list of dict
+    consumers : list of dict
         For each counter, device identity to amount.
     labels : list of str
         For each counter, its name and that of its set.
@@ -27,24 +27,24 @@ class Counters:
 
     def __init__(self) -> None:
         self.values: list[Fraction] = []
-        self.takers: list[dict[int, Fraction]] = []
+        self.consumers: list[dict[int, Fraction]] = []
         self.labels: list[str] = []
         self._numbers: dict[Hashable, int] = {}
 
     def number(self, key: Hashable, value: Fraction, label: str) -> int:
         """Return a counter's index; the first call sets its value and label."""
-        found = self._numbers.setdefault(key, len(self.values))
-        if found == len(self.values):
+        index = self._numbers.setdefault(key, len(self.values))
+        if index == len(self.values):
             self.values.append(value)
-            self.takers.append({})
+            self.consumers.append({})
             self.labels.append(label)
-        return found
+        return index
 
     def without_limit(self, number: int) -> "Counters":
         """Return the same counters, one of them with enough for all its takers."""
         freed = copy(self)
         freed.values = list(self.values)
-        freed.values[number] += 2 * sum(self.takers[number].values(), Fraction(0))
+        freed.values[number] += 2 * sum(self.consumers[number].values(), Fraction(0))
         return freed
 
 
@@ -69,32 +69,32 @@ class CounterScope:
         self.sets = tuple(sets)
         self._sets = {item.name: item.counters for item in sets}
 
-    def taken(self, device: api.Device, identity: int) -> tuple[tuple[int, Fraction], ...]:
+    def record_consumption(self, device: api.Device, identity: int) -> tuple[tuple[int, Fraction], ...]:
         """Record and return a device's consumption of each counter, skipping missing counters."""
-        taken: dict[int, Fraction] = {}
+        consumed: dict[int, Fraction] = {}
         for consumption in device.consumes_counters:
-            have = self._sets.get(consumption.counter_set, {})
+            declared = self._sets.get(consumption.counter_set, {})
             for name, amount in consumption.counters.items():
-                if name in have:
+                if name in declared:
                     number = self._counters.number(
                         (self._key, consumption.counter_set, name),
-                        have[name].value,
+                        declared[name].value,
                         f"{name} of {consumption.counter_set}",
                     )
-                    taken[number] = taken.get(number, Fraction(0)) + amount.value
-                    self._counters.takers[number][identity] = taken[number]
-        return tuple(taken.items())
+                    consumed[number] = consumed.get(number, Fraction(0)) + amount.value
+                    self._counters.consumers[number][identity] = consumed[number]
+        return tuple(consumed.items())
 
 
-def counter_fault(sets: Sequence[api.CounterSet], devices: Iterable[api.Device]) -> str:
+def counter_error(sets: Sequence[api.CounterSet], devices: Iterable[api.Device]) -> str:
     """Return why a pool with these counter sets and devices is invalid; empty if it is valid."""
-    have: dict[str, Mapping[str, api.Counter]] = {}
+    declared: dict[str, Mapping[str, api.Counter]] = {}
     for item in sets:
-        if item.name in have:
+        if item.name in declared:
             return f"duplicate counter set name {item.name}"
-        have[item.name] = item.counters
+        declared[item.name] = item.counters
     for consumption in (c for device in devices for c in device.consumes_counters):
-        counters = have.get(consumption.counter_set)
+        counters = declared.get(consumption.counter_set)
         if counters is None:
             return f"counter set {consumption.counter_set} not found"
         for name in consumption.counters:

@@ -32,11 +32,11 @@ def class_by_resource(classes: Iterable[DeviceClass]) -> dict[str, str]:
     """Return the device class of each resource; of classes that name the same one the newest has it."""
     listed = sorted(classes, key=lambda item: item.name, reverse=True)
     listed.sort(key=lambda item: item.metadata.creation_timestamp or EARLIEST)
-    found = {f"{PREFIX}{item.name}": item.name for item in listed}
-    found.update(
+    classes_by_resource = {f"{PREFIX}{item.name}": item.name for item in listed}
+    classes_by_resource.update(
         {item.spec.extended_resource_name: item.name for item in listed if item.spec.extended_resource_name}
     )
-    return found
+    return classes_by_resource
 
 
 @cached(Dependency.INPUT)
@@ -61,9 +61,9 @@ def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
 @cached(Dependency.NODES)
 def offered(cluster: "Cluster", resource: str) -> Bools:
     """Say which nodes offer a resource themselves; bool[N], shared."""
-    least = 0 if cluster.release.empty_offers else 1
-    have = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
-    return np.array([amount >= least for amount in have], dtype=np.bool_)
+    minimum = 0 if cluster.release.empty_offers else 1
+    amounts = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
+    return np.array([amount >= minimum for amount in amounts], dtype=np.bool_)
 
 
 def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:
@@ -83,9 +83,9 @@ def claim_for(pod: Pod, resources: Mapping[str, str]) -> DeviceClaim:
     """
     requests: list[DeviceRequest] = []
     for c, container in enumerate((*pod.spec.init_containers, *pod.spec.containers)):
-        wanted = container.resources.requests
-        for r, name in enumerate(sorted(wanted)):
-            amount = wanted[name]
+        container_requests = container.resources.requests
+        for r, name in enumerate(sorted(container_requests)):
+            amount = container_requests[name]
             if name in resources and amount and amount.denominator == 1:
                 exactly = ExactDeviceRequest(device_class_name=resources[name], count=int(amount))
                 requests.append(DeviceRequest(name=f"container-{c}-request-{r}", exactly=exactly))

@@ -25,7 +25,7 @@ from .extended import requested
 from .inventory import Inventory
 from .pod_claims import ClaimProblem, PodClaim, PodClaims
 from .selection import Selections, programs
-from .taints import put_taints
+from .taints import apply_taints
 
 if TYPE_CHECKING:
     from ..definitions.profile import Profile
@@ -65,7 +65,7 @@ class DeviceIndex:
         self._specs_of: dict[str, ClaimSpec] = {}
 
     @cached_property
-    def given(self) -> dict[str, Allocation]:
+    def initial_allocations(self) -> dict[str, Allocation]:
         """The allocations of the input by claim, the same objects in every state."""
         binding, now = self.cluster.gates.enabled("DRADeviceBindingConditions"), self.cluster.snapshot.now
         return {
@@ -100,13 +100,13 @@ class DeviceIndex:
             for k, selector in enumerate(selectors):
                 try:
                     programs([selector])
-                except CompileError as wrong:
-                    where = f"{path}.selectors[{k}].cel.expression"
-                    name, text = f"{item.kind} {item.key}", f"does not compile: {wrong}"
-                    field = respell(item, where)
+                except CompileError as error:
+                    field_path = f"{path}.selectors[{k}].cel.expression"
+                    name, text = f"{item.kind} {item.key}", f"does not compile: {error}"
+                    field = respell(item, field_path)
                     raise InputError(self.cluster.snapshot.name, name, field, text) from None
         if self.cluster.gates.enabled("DRADeviceTaints"):
-            put_taints(self.inventory.devices, self.cluster.snapshot.device_taint_rules, selections)
+            apply_taints(self.inventory.devices, self.cluster.snapshot.device_taint_rules, selections)
         return selections
 
     def _selectors(self) -> Iterator[tuple[KubeObject, str, Sequence[api.DeviceSelector]]]:
@@ -115,11 +115,11 @@ class DeviceIndex:
             yield item, "spec", item.spec.selectors
         for claim in snapshot.resource_claims:
             yield from (
-                (claim, *found) for found in _in_requests(claim.spec.devices.requests, "spec.devices")
+                (claim, *entry) for entry in _in_requests(claim.spec.devices.requests, "spec.devices")
             )
         for template in snapshot.resource_claim_templates:
             requests = template.spec.spec.devices.requests
-            yield from ((template, *found) for found in _in_requests(requests, "spec.spec.devices"))
+            yield from ((template, *entry) for entry in _in_requests(requests, "spec.spec.devices"))
         for rule in snapshot.device_taint_rules:
             if rule.spec.device_selector is not None:
                 yield rule, "spec.deviceSelector", rule.spec.device_selector.selectors
@@ -131,10 +131,10 @@ class DeviceIndex:
 
     def spec(self, key: str) -> ClaimSpec:
         """Return the specification of a claim in the input."""
-        found = self._specs_of.get(key)
-        if found is None:
-            found = self._specs_of[key] = self.specs.of(self.claims[key].spec.devices)
-        return found
+        spec = self._specs_of.get(key)
+        if spec is None:
+            spec = self._specs_of[key] = self.specs.of(self.claims[key].spec.devices)
+        return spec
 
     def claims_of(self, i: int) -> tuple[PodClaim, ...]:
         """Return the claims of pod i.
@@ -144,25 +144,25 @@ class DeviceIndex:
         ClaimProblem
             Why the pod has to wait for them.
         """
-        found = self._of_pod.get(i)
-        if found is None:
+        claims = self._of_pod.get(i)
+        if claims is None:
             try:
-                found = self._pod_claims.of(self.cluster.pods[i].pod)
+                claims = self._pod_claims.of(self.cluster.pods[i].pod)
             except ClaimProblem as problem:
-                found = problem
-            self._of_pod[i] = found
-        if isinstance(found, ClaimProblem):
-            raise found
-        return found
+                claims = problem
+            self._of_pod[i] = claims
+        if isinstance(claims, ClaimProblem):
+            raise claims
+        return claims
 
-    def asks(self, i: int) -> bool:
+    def requests_devices(self, i: int) -> bool:
         """Whether pod i has claims, or requests a resource that devices may serve."""
         return bool(self.cluster.pods[i].pod.spec.resource_claims or requested(self.cluster, i))
 
     def needs_devices(self, i: int) -> bool:
         """Whether devices affect pod i's placement: it requests them, and its profile filters by them."""
         profile = self._profile(i)
-        return self.asks(i) and (profile is None or profile.looks_at_devices)
+        return self.requests_devices(i) and (profile is None or profile.looks_at_devices)
 
     def follows(self, i: int) -> bool:
         """Whether pod i can only be bound while its claims have devices, without asking for any."""
@@ -175,17 +175,17 @@ class DeviceIndex:
         return self.cluster.profiles.get(self.cluster.pods[i].scheduler)
 
     @cached_property
-    def sought(self) -> frozenset[str]:
+    def allocatable_claims(self) -> frozenset[str]:
         """The claims for which a pod of the queue may have devices chosen."""
-        found: set[str] = set()
+        keys: set[str] = set()
         for i in self.queued:
             if self.needs_devices(i):
                 with suppress(ClaimProblem):
-                    found.update(claim.key for claim in self.claims_of(i))
-        return frozenset(found)
+                    keys.update(claim.key for claim in self.claims_of(i))
+        return frozenset(keys)
 
     @cached_property
-    def held_fast(self) -> frozenset[str]:
+    def never_deallocated(self) -> frozenset[str]:
         """The claims that no PostFilter would free: none runs for a pod of the queue that names the claim.
 
         For a claim that no such pod names it is enough that some profile frees claims.
@@ -197,8 +197,8 @@ class DeviceIndex:
             with suppress(ClaimProblem):
                 for claim in self.claims_of(i):
                     freed[claim.key] = freed.get(claim.key, False) or frees
-        some = any(profile.frees_claims for profile in self.cluster.profiles.values())
-        return frozenset(key for key in self.claims if not freed.get(key, some))
+        any_profile_frees = any(profile.frees_claims for profile in self.cluster.profiles.values())
+        return frozenset(key for key in self.claims if not freed.get(key, any_profile_frees))
 
     def consumer(self, namespace: str, reference: api.ResourceClaimConsumerReference) -> Consumer:
         """Return a reservation's holder: a pod of the cluster by index, any other consumer by name."""
@@ -218,10 +218,10 @@ class DeviceIndex:
         consumers = claim.status.reserved_for
         if not self.grouped or len(consumers) != 1 or consumers[0].resource != "podgroups":
             return False
-        return f"{claim.namespace}/{consumers[0].name}" not in self._standing_groups
+        return f"{claim.namespace}/{consumers[0].name}" not in self._running_groups
 
     @cached_property
-    def _standing_groups(self) -> frozenset[str]:
+    def _running_groups(self) -> frozenset[str]:
         """The pod groups of which a pod is on a node in the input."""
         pods = (self.cluster.pods[i].pod for i in self.cluster.bound)
         return frozenset(
@@ -236,20 +236,20 @@ class DeviceIndex:
         A pod group's claim is reserved for the group.  A profile without PreBind reserves nothing.
         """
         profile = self._profile(i)
-        own: tuple[PodClaim, ...] = ()
+        pod_claims: tuple[PodClaim, ...] = ()
         with suppress(ClaimProblem):
-            own = self.claims_of(i) if profile is None or profile.reserves_claims else ()
+            pod_claims = self.claims_of(i) if profile is None or profile.reserves_claims else ()
         namespace = self.cluster.pods[i].namespace
-        found: dict[str, Consumer] = dict.fromkeys(allocated, i)
-        for claim in own:
-            found[claim.key] = i
+        consumers: dict[str, Consumer] = dict.fromkeys(allocated, i)
+        for claim in pod_claims:
+            consumers[claim.key] = i
             if claim.group:
                 name = claim.group.partition("/")[2]
                 reference = api.ResourceClaimConsumerReference(resource="podgroups", name=name)
-                found[claim.key] = _consumer_name(namespace, reference)
-        return list(found.items())
+                consumers[claim.key] = _consumer_name(namespace, reference)
+        return list(consumers.items())
 
-    def reach(self, allocation: Allocation) -> Bools | None:
+    def accessible_nodes(self, allocation: Allocation) -> Bools | None:
         """Say from which nodes an allocation's devices are reached; bool[N], None for all."""
         if allocation.failed:
             return np.zeros(self.cluster.n_nodes, dtype=np.bool_)
@@ -268,11 +268,11 @@ def _in_requests(
     requests: Sequence[api.DeviceRequest], path: str
 ) -> Iterator[tuple[str, Sequence[api.DeviceSelector]]]:
     for r, request in enumerate(requests):
-        where = f"{path}.requests[{r}]"
+        field_path = f"{path}.requests[{r}]"
         if request.exactly is not None:
-            yield f"{where}.exactly", request.exactly.selectors
+            yield f"{field_path}.exactly", request.exactly.selectors
         for k, alternative in enumerate(request.first_available):
-            yield f"{where}.firstAvailable[{k}]", alternative.selectors
+            yield f"{field_path}.firstAvailable[{k}]", alternative.selectors
 
 
 def device_index(cluster: "Cluster") -> DeviceIndex | None:

@@ -20,7 +20,7 @@ from ..definitions.arrays import Bools, Ints
 from ..index.node_selection import selector_mask
 from .counters import Counters, CounterScope
 from .devices import Attribute, Device, DeviceId, PoolId, Slice, View, qualified
-from .pools import PoolsSeen, WholePools, by_pool
+from .pools import VisiblePools, WholePools, by_pool
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -42,7 +42,7 @@ class Inventory:
         How many pools the slices make.
     pool_of : list of int
         Pool number by identity; at least `n_pools` for a pool that only an allocation names.
-    fault : str
+    error : str
         Why pools cannot be determined (an unparsable node selector); empty otherwise.
     """
 
@@ -56,39 +56,41 @@ class Inventory:
         self.ids: dict[DeviceId, int] = {}
         self.pool_of: list[int] = []
         self.contents: list[Device] = []
-        self.fault = ""
+        self.error = ""
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
         self._stock_numbers: dict[Any, int] = {}
         self._views: dict[tuple[int, ...], View] = {}
         self._of_node: dict[int, View] = {}
 
-        taking_part = self._taking_part()
-        apart = [item.spec for item in taking_part if item.spec.shared_counters and not item.spec.devices]
-        self._apart = by_pool(apart)
-        for item in taking_part:
+        enabled = self._enabled_slices()
+        counter_slices = [
+            item.spec for item in enabled if item.spec.shared_counters and not item.spec.devices
+        ]
+        self._counter_slices = by_pool(counter_slices)
+        for item in enabled:
             self._pool_number((item.spec.driver, item.spec.pool.name))
         self.n_pools = len(self._pool_numbers)
-        with_devices = [item for item in taking_part if item.spec.devices or not item.spec.shared_counters]
+        with_devices = [item for item in enabled if item.spec.devices or not item.spec.shared_counters]
         self._slices = [self._slice(number, item) for number, item in enumerate(with_devices)]
         numbers, partitions = self._pool_numbers, self._partitions
-        every = [item.spec for item in cluster.snapshot.resource_slices]
-        self._pools: PoolsSeen | WholePools = (
-            WholePools(numbers, apart, every, partitions=partitions)
+        all_slices = [item.spec for item in cluster.snapshot.resource_slices]
+        self._pools: VisiblePools | WholePools = (
+            WholePools(numbers, counter_slices, all_slices, partitions=partitions)
             if cluster.release.whole_pools
-            else PoolsSeen(numbers, self._slices, apart, partitions=partitions)
+            else VisiblePools(numbers, self._slices, counter_slices, partitions=partitions)
         )
         self.devices: tuple[Device, ...] = tuple(self._make_devices())
         self._local: dict[int, list[Slice]] = {}
-        self._wide: list[Slice] = []
+        self._multi_node: list[Slice] = []
         for slice_ in self._slices:
-            home = slice_.spec.node_name
-            if not home:
-                self._wide.append(slice_)
-            elif home in cluster.node_index:
-                self._local.setdefault(cluster.node_index[home], []).append(slice_)
+            node_name = slice_.spec.node_name
+            if not node_name:
+                self._multi_node.append(slice_)
+            elif node_name in cluster.node_index:
+                self._local.setdefault(cluster.node_index[node_name], []).append(slice_)
 
-    def _taking_part(self) -> list[api.ResourceSlice]:
+    def _enabled_slices(self) -> list[api.ResourceSlice]:
         slices = [
             item
             for item in self._cluster.snapshot.resource_slices
@@ -100,42 +102,44 @@ class Inventory:
     def _slice(self, number: int, item: api.ResourceSlice) -> Slice:
         spec = item.spec
         pool = (spec.driver, spec.pool.name)
-        nodes = self._reach(spec, f"slice {item.name}")
+        nodes = self._node_mask(spec, f"slice {item.name}")
         if spec.per_device_node_selection:
             for device in spec.devices:
-                mask = self._reach(device, f"device {device.name} in slice {item.name}")
+                mask = self._node_mask(device, f"device {device.name} in slice {item.name}")
                 nodes = None if nodes is None or mask is None else nodes | mask
         if spec.shared_counters:
             scope = CounterScope(self.counters, number, spec.shared_counters)
         else:
             generation = spec.pool.generation
-            same = [other for other in self._apart.get(pool, ()) if other.pool.generation == generation]
+            same = [
+                other for other in self._counter_slices.get(pool, ()) if other.pool.generation == generation
+            ]
             sets = [counter_set for other in same for counter_set in other.shared_counters]
             scope = CounterScope(self.counters, (pool, generation), sets)
         return Slice(number, item.name, spec, nodes, scope)
 
-    def _reach(self, item: api.ResourceSliceSpec | api.Device, where: str) -> Bools | None:
+    def _node_mask(self, item: api.ResourceSliceSpec | api.Device, where: str) -> Bools | None:
         """Say which nodes a slice or a device names; bool[N], None for all."""
         if not item.node_name and item.all_nodes:
             return None
         if not item.node_name and item.node_selector is not None:
             compiled = item.node_selector.compiled
-            if any(term.unparsable for term in compiled.terms) and not self.fault:
-                self.fault = f"gather pool information: failed to perform node selection for {where}"
+            if any(term.unparsable for term in compiled.terms) and not self.error:
+                self.error = f"gather pool information: failed to perform node selection for {where}"
             return selector_mask(self._cluster, compiled)
         named = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
-        home = self._cluster.node_index.get(item.node_name or "")
-        if home is not None:
-            named[home] = True
+        node = self._cluster.node_index.get(item.node_name or "")
+        if node is not None:
+            named[node] = True
         return named
 
     def _make_devices(self) -> Iterator[Device]:
         number = 0
         for slice_ in self._slices:
-            made = [self._device(number + k, slice_, spec) for k, spec in enumerate(slice_.spec.devices)]
-            slice_.devices = tuple(made)
-            number += len(made)
-            yield from made
+            devices = [self._device(number + k, slice_, spec) for k, spec in enumerate(slice_.spec.devices)]
+            slice_.devices = tuple(devices)
+            number += len(devices)
+            yield from devices
 
     def _device(self, number: int, slice_: Slice, spec: api.Device) -> Device:
         driver, pool = slice_.pool
@@ -156,9 +160,9 @@ class Inventory:
             spec=spec,
             slice=slice_,
             attributes=attributes,
-            nodes=self._reach(spec, where) if slice_.per_device else None,
+            nodes=self._node_mask(spec, where) if slice_.per_device else None,
             shared=shared,
-            counters=slice_.scope.taken(spec, identity),
+            counters=slice_.scope.record_consumption(spec, identity),
             barred=bool(spec.consumes_counters) and not self._partitions,
             hidden=bool(spec.binding_conditions) and not self._binding,
         )
@@ -171,10 +175,10 @@ class Inventory:
 
     def identify(self, id_: DeviceId) -> int:
         """Return the number of a device's id."""
-        found = self.ids.setdefault(id_, len(self.pool_of))
-        if found == len(self.pool_of):
+        identity = self.ids.setdefault(id_, len(self.pool_of))
+        if identity == len(self.pool_of):
             self.pool_of.append(self._pool_number((id_.driver, id_.pool)))
-        return found
+        return identity
 
     @cached_property
     def pools_of_nodes(self) -> Ints:
@@ -188,11 +192,13 @@ class Inventory:
         """Return the devices that node n can reach."""
         view = self._of_node.get(n)
         if view is None:
-            wide = [s for s in self._wide if s.nodes is None or s.nodes[n]]
-            slices = sorted((*self._local.get(n, ()), *wide), key=lambda s: s.number)
+            multi_node = [s for s in self._multi_node if s.nodes is None or s.nodes[n]]
+            slices = sorted((*self._local.get(n, ()), *multi_node), key=lambda s: s.number)
             name = self._cluster.node_names[n]
-            own = n if self._pools.own(name) or any(s.per_device for s in slices) else -1
-            key = (own, *(s.number for s in slices))
+            private_node = (
+                n if self._pools.has_private_view(name) or any(s.per_device for s in slices) else -1
+            )
+            key = (private_node, *(s.number for s in slices))
             view = self._views.get(key)
             if view is None:
                 pools = self._pools.of(slices, name)

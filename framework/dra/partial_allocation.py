@@ -22,13 +22,13 @@ from typing import NamedTuple, Protocol
 
 from .allocation import Pick
 from .capacity import Amounts, capacities
-from .claims import ClaimSpec, Constraint, Want
+from .claims import Alternative, ClaimSpec, Constraint
 from .counters import Counters
 from .devices import Attribute, Device, elements
 from .taints import tolerated
 
 
-class Tally:
+class ConstraintTracker:
     """The chosen devices' values for one constraint: each device's, or their intersection so far."""
 
     __slots__ = ("_constraint", "_values")
@@ -37,20 +37,20 @@ class Tally:
         self._constraint = constraint
         self._values: list[frozenset[Attribute]] = []
 
-    def covers(self, want: Want) -> bool:
+    def covers(self, alternative: Alternative) -> bool:
         """Whether the devices of a want count."""
-        return self._constraint.covers(want)
+        return self._constraint.covers(alternative)
 
     def add(self, device: Device) -> bool:
         """Add a device if the constraint allows it; return whether it was added."""
-        found = elements(device.attributes.get(self._constraint.attribute))
+        device_values = elements(device.attributes.get(self._constraint.attribute))
         if self._constraint.distinct:
-            allowed = bool(found) and all(found.isdisjoint(values) for values in self._values)
+            allowed = bool(device_values) and all(device_values.isdisjoint(values) for values in self._values)
         else:
-            found = found.intersection(*self._values[-1:])
-            allowed = bool(found)
+            device_values = device_values.intersection(*self._values[-1:])
+            allowed = bool(device_values)
         if allowed:
-            self._values.append(found)
+            self._values.append(device_values)
         return allowed
 
     def pop(self) -> None:
@@ -58,32 +58,32 @@ class Tally:
         self._values.pop()
 
 
-class Tallies:
+class ClaimConstraints:
     """All constraints of a claim."""
 
     __slots__ = ("_all",)
 
     def __init__(self, spec: ClaimSpec) -> None:
-        self._all = [Tally(constraint) for constraint in spec.constraints]
+        self._all = [ConstraintTracker(constraint) for constraint in spec.constraints]
 
-    def add(self, want: Want, device: Device) -> bool:
+    def add(self, alternative: Alternative, device: Device) -> bool:
         """Add a device to every constraint that covers its want, or to none if any rejects it."""
-        added: list[Tally] = []
-        for tally in self._all:
-            if not tally.covers(want):
+        added: list[ConstraintTracker] = []
+        for tracker in self._all:
+            if not tracker.covers(alternative):
                 continue
-            if not tally.add(device):
+            if not tracker.add(device):
                 for earlier in added:
                     earlier.pop()
                 return False
-            added.append(tally)
+            added.append(tracker)
         return True
 
-    def pop(self, want: Want) -> None:
+    def pop(self, alternative: Alternative) -> None:
         """Take the last device of a want out."""
-        for tally in self._all:
-            if tally.covers(want):
-                tally.pop()
+        for tracker in self._all:
+            if tracker.covers(alternative):
+                tracker.pop()
 
 
 class Usage(Protocol):
@@ -108,7 +108,7 @@ class _Chosen(NamedTuple):
     counted: bool
 
 
-class Trial:
+class PartialAllocation:
     """A partial allocation that supports backtracking.
 
     Attributes
@@ -126,19 +126,23 @@ class Trial:
         self._loses = loses
         self.losses = 0
         self._counters = counters
-        self._tallies = [Tallies(spec) for spec in specs]
+        self._constraints = [ClaimConstraints(spec) for spec in specs]
         self._chosen: list[list[_Chosen]] = [[] for _ in specs]
         # By device identity: the claims that hold an exclusive device, and the consumption of a shared one.
         self._claims: dict[int, list[int]] = {}
-        self._taken: dict[int, list[Amounts]] = {}
+        self._consumed: dict[int, list[Amounts]] = {}
         # By counter: the amount this search consumes, and the amount other claims leave free.
         self._counted: dict[int, Fraction] = {}
         self._free: dict[int, Fraction] = {}
-        wants = [want for spec in specs for request in spec.requests for want in request.wants]
+        alternatives = [
+            alternative for spec in specs for request in spec.requests for alternative in request.alternatives
+        ]
         self._selections = list(
-            {w.selection.number: w.selection for w in wants if w.selection is not None}.values()
+            {w.selection.number: w.selection for w in alternatives if w.selection is not None}.values()
         )
-        self._asking = [want for want in wants if want.asked]
+        self._with_capacity_requests = [
+            alternative for alternative in alternatives if alternative.capacity_requests
+        ]
         self._attributes = sorted({item.attribute for spec in specs for item in spec.constraints})
         self._kinds: dict[int, Hashable] = {}
 
@@ -151,21 +155,21 @@ class Trial:
         """Return how many devices claim c has."""
         return len(self._chosen[c])
 
-    def available(self, c: int, want: Want, device: Device) -> bool:
+    def available(self, c: int, alternative: Alternative, device: Device) -> bool:
         """Whether no other claim holds the device exclusively."""
         claims = self._claims.get(device.identity, ())
-        if want.admin:
+        if alternative.admin:
             return c not in claims
         return not claims and not self._usage.in_use(device.identity)
 
-    def has_room(self, want: Want, device: Device) -> bool:
+    def has_capacity(self, alternative: Alternative, device: Device) -> bool:
         """Whether the device has the capacities that a want requests, with enough of each left."""
-        if not device.shared and not want.asked:
+        if not device.shared and not alternative.capacity_requests:
             return True
-        amounts = want.taken(device)
+        amounts = alternative.consumption(device)
         if amounts is None or not device.shared:
             return amounts is not None
-        used = (self._usage.consumed(device.identity), *self._taken.get(device.identity, ()))
+        used = (self._usage.consumed(device.identity), *self._consumed.get(device.identity, ()))
         if not any(used):
             return True
         return all(
@@ -173,7 +177,7 @@ class Trial:
             for name, capacity in capacities(device.spec, device.id.driver).items()
         )
 
-    def choose(self, c: int, want: Want, device: Device, *, must: bool) -> bool:
+    def choose(self, c: int, alternative: Alternative, device: Device, *, must: bool) -> bool:
         """Choose a device for claim c if every rule allows it; return whether it was chosen.
 
         Raises
@@ -181,37 +185,41 @@ class Trial:
         ConstraintError
             If only a constraint of the claim is in the way, and the device must be chosen.
         """
-        if device.barred or not self.available(c, want, device) or not self.has_room(want, device):
+        if (
+            device.barred
+            or not self.available(c, alternative, device)
+            or not self.has_capacity(alternative, device)
+        ):
             return False
         counted = bool(device.counters) and not (device.shared and self._is_held(device.identity))
         if counted and not self._counters_suffice(device):
             return False
-        if device.taints and not tolerated(device.taints, want.tolerations):
+        if device.taints and not tolerated(device.taints, alternative.tolerations):
             self._lose(device, counted=counted)
             return False
-        if not self._tallies[c].add(want, device):
+        if not self._constraints[c].add(alternative, device):
             if must:
                 raise ConstraintError
             self._lose(device, counted=counted)
             return False
-        taken = want.taken(device) if device.shared else None
-        if taken is None:
+        consumed = alternative.consumption(device) if device.shared else None
+        if consumed is None:
             self._claims.setdefault(device.identity, []).append(c)
         else:
-            self._taken.setdefault(device.identity, []).append(taken)
+            self._consumed.setdefault(device.identity, []).append(consumed)
         if counted:
             self._count(device, 1)
-        self._chosen[c].append(_Chosen(Pick(want, device, taken), counted))
+        self._chosen[c].append(_Chosen(Pick(alternative, device, consumed), counted))
         return True
 
-    def take_back(self, c: int) -> None:
+    def undo(self, c: int) -> None:
         """Undo the last choice, which was for claim c."""
-        (want, device, taken), counted = self._chosen[c].pop()
-        self._tallies[c].pop(want)
-        if taken is None:
+        (alternative, device, consumed), counted = self._chosen[c].pop()
+        self._constraints[c].pop(alternative)
+        if consumed is None:
             self._claims[device.identity].pop()
         else:
-            self._taken[device.identity].pop()
+            self._consumed[device.identity].pop()
         if counted:
             self._count(device, -1)
 
@@ -220,8 +228,10 @@ class Trial:
         fixed = self._kinds.get(device.number)
         if fixed is None:
             fixed = self._kinds[device.number] = (
-                tuple(selection.answer(device) for selection in self._selections),
-                tuple(want.taken(device) is None for want in self._asking),
+                tuple(selection.match(device) for selection in self._selections),
+                tuple(
+                    alternative.consumption(device) is None for alternative in self._with_capacity_requests
+                ),
                 tuple(device.attributes.get(name) for name in self._attributes),
                 None if device.nodes is None else device.nodes.tobytes(),
                 device.shared,
@@ -239,20 +249,20 @@ class Trial:
             self.losses += 1
 
     def _is_held(self, identity: int) -> bool:
-        return bool(self._taken.get(identity)) or self._usage.held(identity)
+        return bool(self._consumed.get(identity)) or self._usage.held(identity)
 
     def _counters_suffice(self, device: Device) -> bool:
         return all(
-            amount <= self._left(number) - self._counted.get(number, Fraction(0))
+            amount <= self._remaining(number) - self._counted.get(number, Fraction(0))
             for number, amount in device.counters
         )
 
-    def _left(self, number: int) -> Fraction:
+    def _remaining(self, number: int) -> Fraction:
         """Return the amount of a counter that other claims leave free."""
         left = self._free.get(number)
         if left is None:
             left = self._counters.values[number]
-            for identity, amount in self._counters.takers[number].items():
+            for identity, amount in self._counters.consumers[number].items():
                 if self._usage.held(identity):
                     left -= amount
             self._free[number] = left

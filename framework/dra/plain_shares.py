@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from .allocation import Pick
 from .candidates import candidates
-from .claims import MOST_RESULTS, ClaimSpec, Want
+from .claims import MAX_RESULTS, Alternative, ClaimSpec
 from .taints import tolerated
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .devices import Device, View
     from .partial_allocation import Usage
 
-MOST_DEVICES: Final = 12
+MAX_DEVICES: Final = 12
 """The most candidates for which a multi-device search always finishes, even if it tries every subset."""
 
 
@@ -35,7 +35,7 @@ class Share(NamedTuple):
         The device's among all that the node reaches.
     capacity : str
         The full name of its one capacity.
-    taken : dict
+    consumed : dict
         The amount already consumed.
     others : Fraction
         The largest amount that other claims may consume.
@@ -43,25 +43,25 @@ class Share(NamedTuple):
 
     place: int
     capacity: str
-    taken: "Amounts"
+    consumed: "Amounts"
     others: "Fraction"
 
 
 class Shares(NamedTuple):
     """The devices that can provide a request's share, in order."""
 
-    want: Want
+    want: Alternative
     devices: "tuple[Share, ...]"
 
     def first(self, view: "View", usage: "Usage") -> list[list[Pick]] | None:
         """Return the first devices with enough free capacity, as `search.allocate` does."""
         devices = _Devices.of(view).devices
         picks: list[Pick] = []
-        for place, capacity, taken, others in self.devices:
+        for place, capacity, consumed, others in self.devices:
             device = devices[place]
-            held = usage.consumed(device.identity).get(capacity)
-            if (held is None or held <= others) and not usage.in_use(device.identity):
-                picks.append(Pick(self.want, device, taken))
+            used = usage.consumed(device.identity).get(capacity)
+            if (used is None or used <= others) and not usage.in_use(device.identity):
+                picks.append(Pick(self.want, device, consumed))
                 if len(picks) == self.want.count:
                     return [picks]
         return None
@@ -80,31 +80,31 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
     if len(specs) != 1:
         return None
     [spec] = specs
-    likeness = _Devices.of(view).likeness
-    if likeness is None:
+    shape = _Devices.of(view).shape
+    if shape is None:
         return None
-    key = (likeness, repeated)
+    key = (shape, repeated)
     if key not in spec.found:
         spec.found[key] = _read(view, spec, repeated=repeated)
-    found: Shares | None = spec.found[key]
-    return found
+    shares: Shares | None = spec.found[key]
+    return shares
 
 
 class _Devices(NamedTuple):
     """The devices of a view, and a key that is equal where claims find like ones; None for other devices."""
 
     devices: "tuple[Device, ...]"
-    likeness: "Hashable"
+    shape: "Hashable"
 
     @classmethod
     def of(cls, view: "View") -> "_Devices":
-        found: _Devices | None = view.found.get("devices in order")
-        if found is None:
+        entry: _Devices | None = view.found.get("devices in order")
+        if entry is None:
             devices = tuple(device for pool in view.pools for device in pool.devices)
             plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
-            likeness = tuple((d.content, d.stock, d.barred, d.hidden, d.taints) for d in devices)
-            found = view.found["devices in order"] = cls(devices, likeness if plain else None)
-        return found
+            shape = tuple((d.content, d.stock, d.barred, d.hidden, d.taints) for d in devices)
+            entry = view.found["devices in order"] = cls(devices, shape if plain else None)
+        return entry
 
 
 def _is_plain(device: "Device") -> bool:
@@ -114,31 +114,36 @@ def _is_plain(device: "Device") -> bool:
 
 
 def _read(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
-    if spec.constraints or spec.constraint_fault is not None or len(spec.requests) != 1:
+    if spec.constraints or spec.constraint_error is not None or len(spec.requests) != 1:
         return None
     [request] = spec.requests
-    if len(request.wants) != 1:
+    if len(request.alternatives) != 1:
         return None
-    [want] = request.wants
-    if want.fault is not None or want.all_devices or want.admin or not 0 < want.count <= MOST_RESULTS:
+    [alternative] = request.alternatives
+    if (
+        alternative.error is not None
+        or alternative.all_devices
+        or alternative.admin
+        or not 0 < alternative.count <= MAX_RESULTS
+    ):
         return None
-    found = candidates(view, want.selection)
-    if want.count > 1 and (repeated or len(found) > MOST_DEVICES):
+    matches = candidates(view, alternative.selection)
+    if alternative.count > 1 and (repeated or len(matches) > MAX_DEVICES):
         return None
-    if any(refusal is not None for _, refusal in found):
+    if any(error is not None for _, error in matches):
         return None
-    taken = {device.number for device, _ in found if device is not None}
+    matching = {device.number for device, _ in matches if device is not None}
     devices = enumerate(_Devices.of(view).devices)
-    shares = (_share(want, place, device) for place, device in devices if device.number in taken)
-    return Shares(want, tuple(share for share in shares if share is not None))
+    shares = (_share(alternative, place, device) for place, device in devices if device.number in matching)
+    return Shares(alternative, tuple(share for share in shares if share is not None))
 
 
-def _share(want: Want, place: int, device: "Device") -> Share | None:
+def _share(alternative: Alternative, place: int, device: "Device") -> Share | None:
     """Return a want's consumption of a plain device; None if the device cannot serve it."""
-    taken = want.taken(device)
-    if taken is None or device.barred or not tolerated(device.taints, want.tolerations):
+    consumed = alternative.consumption(device)
+    if consumed is None or device.barred or not tolerated(device.taints, alternative.tolerations):
         return None
-    [(name, amount)] = taken.items()
+    [(name, amount)] = consumed.items()
     [capacity] = device.spec.capacity.values()
     others = capacity.value - amount
-    return Share(place, name, taken, others) if others >= 0 else None
+    return Share(place, name, consumed, others) if others >= 0 else None

@@ -47,7 +47,7 @@ class PodClaims:
         ClaimProblem
             If one is missing, is being deleted, or is another pod's.
         """
-        found: list[PodClaim] = []
+        claims: list[PodClaim] = []
         for entry in pod.spec.resource_claims:
             group = self._group_of(pod, entry)
             name, generated = self._name(pod, entry, group)
@@ -63,8 +63,8 @@ class PodClaims:
                 raise ClaimProblem(
                     f"ResourceClaim {key} was not created for pod {pod.key} (pod is not owner)"
                 )
-            found.append(PodClaim(key, "" if group is None else group.key))
-        return tuple(dict.fromkeys(found))
+            claims.append(PodClaim(key, "" if group is None else group.key))
+        return tuple(dict.fromkeys(claims))
 
     def _group_of(self, pod: Pod, entry: PodResourceClaim) -> PodGroup | None:
         """Return the pod's group where the entry is one of the group's: same name, same source."""

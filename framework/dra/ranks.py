@@ -22,8 +22,10 @@ def first_available_ranks(cluster: "Cluster", allocations: Mapping[str, "Allocat
     for key, allocation in allocations.items():
         if key not in index.claims:
             continue
-        taken = {result.request for result in allocation.results}
+        chosen = {result.request for result in allocation.results}
         for request in index.spec(key).requests:
-            ranks = [rank for rank, want in enumerate(request.wants) if want.result in taken]
+            ranks = [
+                rank for rank, alternative in enumerate(request.alternatives) if alternative.result in chosen
+            ]
             total += max(ranks, default=0)
     return total

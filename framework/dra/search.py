@@ -6,7 +6,7 @@ ordered by pool, slice and device. It returns the first complete allocation, whi
 Two symmetric branches are pruned without changing the result: permutations of one request's devices, and
 devices equivalent to one that already failed.
 
-Releases differ in two points (`Manner`): whether a request may have several shares of one device, and whether
+Releases differ in two points (`AllocatorOptions`): whether a request may have several shares of one device, and whether
 counters are lost on the way (`partial_allocation`).
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocator_experimental.go) and 1.36.2
@@ -18,50 +18,50 @@ from typing import Final, NamedTuple
 
 from .allocation import Pick
 from .candidates import candidates
-from .claims import MOST_RESULTS, ClaimSpec, Want
+from .claims import MAX_RESULTS, Alternative, ClaimSpec
 from .counters import Counters
 from .devices import Device, View
-from .partial_allocation import ConstraintError, Trial, Usage
+from .partial_allocation import ConstraintError, PartialAllocation, Usage
 from .plain_shares import plain_shares
-from .selection import Refusal
+from .selection import AllocatorError
 
-MOST_STEPS: Final = 1_000_000
+MAX_STEPS: Final = 1_000_000
 """The most devices that a search examines: a machine-independent form of upstream's ten seconds."""
 
 
 class SearchError(Exception):
     """An allocator error; `claim` is the index of the affected claim."""
 
-    def __init__(self, claim: int, refusal: Refusal) -> None:
-        super().__init__(refusal.text)
+    def __init__(self, claim: int, error: AllocatorError) -> None:
+        super().__init__(error.text)
         self.claim = claim
-        self.refusal = refusal
+        self.error = error
 
 
 class SearchTimeout(Exception):
     """A search that exceeded its limit."""
 
 
-class FaultyPools(Exception):
+class InvalidPoolsError(Exception):
     """A search without an answer on a node of which some pools are invalid."""
 
 
-class Manner(NamedTuple):
+class AllocatorOptions(NamedTuple):
     """How a release searches; see `Release`.  Without one: by the documented rules."""
 
     repeated_shares: bool = False
     lost_counters: bool = False
 
 
-BY_THE_RULES: Final = Manner()
+DOCUMENTED_RULES: Final = AllocatorOptions()
 
 
 class _Position(NamedTuple):
-    """The next choice: `want` is -1 until an alternative is chosen, `start` is the first candidate."""
+    """The next choice: `alternative` is -1 until an alternative is chosen, `start` is the first candidate."""
 
     claim: int
     request: int = 0
-    want: int = -1
+    alternative: int = -1
     device: int = 0
     start: int = 0
 
@@ -71,7 +71,7 @@ def allocate(
     specs: Sequence[ClaimSpec],
     usage: Usage,
     counters: Counters,
-    manner: Manner = BY_THE_RULES,
+    options: AllocatorOptions = DOCUMENTED_RULES,
 ) -> list[list[Pick]] | None:
     """Choose devices for claims on the nodes of a view.
 
@@ -82,7 +82,7 @@ def allocate(
     usage : Usage
         The devices and capacity that other claims hold.
     counters : Counters
-    manner : Manner, optional
+    options : AllocatorOptions, optional
 
     Returns
     -------
@@ -98,28 +98,37 @@ def allocate(
     FaultyPools
         If there is no answer, and invalid pools were passed over.
     """
-    plain = plain_shares(view, specs, repeated=manner.repeated_shares)
-    found = searched(view, specs, usage, counters, manner) if plain is None else plain.first(view, usage)
-    if found is None and view.tolerant and any(pool.invalid for pool in view.pools):
-        raise FaultyPools
-    return found
+    plain = plain_shares(view, specs, repeated=options.repeated_shares)
+    picks = (
+        allocate_by_search(view, specs, usage, counters, options)
+        if plain is None
+        else plain.first(view, usage)
+    )
+    if picks is None and view.tolerant and any(pool.invalid for pool in view.pools):
+        raise InvalidPoolsError
+    return picks
 
 
-def searched(
-    view: View, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, manner: Manner
+def allocate_by_search(
+    view: View, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, options: AllocatorOptions
 ) -> list[list[Pick]] | None:
     """Choose as `allocate` does, but using only the search and ignoring faults of the pools."""
-    return _Search(view, specs, usage, counters, manner).run()
+    return _DeviceSearch(view, specs, usage, counters, options).run()
 
 
-class _Search:
+class _DeviceSearch:
     def __init__(
-        self, view: View, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, manner: Manner
+        self,
+        view: View,
+        specs: Sequence[ClaimSpec],
+        usage: Usage,
+        counters: Counters,
+        options: AllocatorOptions,
     ) -> None:
         self._view = view
         self._specs = specs
-        self._trial = Trial(specs, usage, counters, loses=manner.lost_counters)
-        self._repeats = manner.repeated_shares
+        self._partial = PartialAllocation(specs, usage, counters, loses=options.lost_counters)
+        self._repeats = options.repeated_shares
         self._counts: dict[int, int] = {}
         self._all: dict[int, list[Device]] = {}
         self._needs: list[list[int]] = []
@@ -130,15 +139,15 @@ class _Search:
         if not self._specs:
             return []
         self._look_ahead()
-        stack = [self._options(_Position(0))]
+        stack = [self._branches(_Position(0))]
         while stack:
-            ahead = next(stack[-1], None)
-            if ahead is None:
+            following = next(stack[-1], None)
+            if following is None:
                 stack.pop()
-            elif ahead.claim == len(self._specs):
-                return self._trial.picks
+            elif following.claim == len(self._specs):
+                return self._partial.picks
             else:
-                stack.append(self._options(ahead))
+                stack.append(self._branches(following))
         return None
 
     def _look_ahead(self) -> None:
@@ -146,97 +155,101 @@ class _Search:
         for c, spec in enumerate(self._specs):
             needs: list[int] = []
             for request in spec.requests:
-                for want in request.wants:
-                    self._counts[id(want)] = self._count(c, want)
-                needs.append(min(self._counts[id(want)] for want in request.wants))
-            if sum(needs) > MOST_RESULTS:
-                text = f": number of requested devices {sum(needs)} exceeds the claim limit of {MOST_RESULTS}"
-                raise SearchError(c, Refusal(text, of_claim=True))
-            if spec.constraint_fault is not None:
-                raise SearchError(c, spec.constraint_fault)
+                for alternative in request.alternatives:
+                    self._counts[id(alternative)] = self._count(c, alternative)
+                needs.append(min(self._counts[id(alternative)] for alternative in request.alternatives))
+            if sum(needs) > MAX_RESULTS:
+                text = f": number of requested devices {sum(needs)} exceeds the claim limit of {MAX_RESULTS}"
+                raise SearchError(c, AllocatorError(text, of_claim=True))
+            if spec.constraint_error is not None:
+                raise SearchError(c, spec.constraint_error)
             self._needs.append([sum(needs[r + 1 :]) for r in range(len(needs))])
 
-    def _count(self, c: int, want: Want) -> int:
-        if want.fault is not None:
-            raise SearchError(c, want.fault)
-        if not want.all_devices:
-            return want.count
+    def _count(self, c: int, alternative: Alternative) -> int:
+        if alternative.error is not None:
+            raise SearchError(c, alternative.error)
+        if not alternative.all_devices:
+            return alternative.count
         for pool in self._view.pools:
             state = "being updated" if pool.incomplete else "invalid" if pool.invalid else ""
             if state:
                 raise self._error(
-                    c, want, f"asks for all devices, but resource pool {pool} is currently {state}"
+                    c, alternative, f"asks for all devices, but resource pool {pool} is currently {state}"
                 )
         devices: list[Device] = []
-        for device, refusal in candidates(self._view, want.selection):
-            if refusal is not None:
-                raise SearchError(c, refusal)
-            if device is not None and self._trial.has_room(want, device):
+        for device, error in candidates(self._view, alternative.selection):
+            if error is not None:
+                raise SearchError(c, error)
+            if device is not None and self._partial.has_capacity(alternative, device):
                 devices.append(device)
-        self._all[id(want)] = devices
+        self._all[id(alternative)] = devices
         return len(devices)
 
     @staticmethod
-    def _error(c: int, want: Want, text: str) -> SearchError:
-        return SearchError(c, Refusal(f", request {want.name}: {text}", of_claim=True))
+    def _error(c: int, alternative: Alternative, text: str) -> SearchError:
+        return SearchError(c, AllocatorError(f", request {alternative.name}: {text}", of_claim=True))
 
-    def _options(self, at: _Position) -> Iterator[_Position]:
+    def _branches(self, position: _Position) -> Iterator[_Position]:
         """Make each possible choice in turn, and yield the next position.
 
         A choice is undone when the next one is requested.
         """
-        spec = self._specs[at.claim]
-        if at.request == len(spec.requests):
-            yield _Position(at.claim + 1)
+        spec = self._specs[position.claim]
+        if position.request == len(spec.requests):
+            yield _Position(position.claim + 1)
             return
-        wants = spec.requests[at.request].wants
-        if at.want < 0:
-            room = MOST_RESULTS - self._trial.size(at.claim) - self._needs[at.claim][at.request]
-            for w, want in enumerate(wants):
+        alternatives = spec.requests[position.request].alternatives
+        if position.alternative < 0:
+            max_devices = (
+                MAX_RESULTS
+                - self._partial.size(position.claim)
+                - self._needs[position.claim][position.request]
+            )
+            for w, alternative in enumerate(alternatives):
                 # At least one device is needed, also if all are wanted.
-                if 0 < self._counts[id(want)] <= room:
-                    yield at._replace(want=w)
+                if 0 < self._counts[id(alternative)] <= max_devices:
+                    yield position._replace(alternative=w)
             return
-        want = wants[at.want]
-        if at.device == self._counts[id(want)]:
-            yield _Position(at.claim, at.request + 1)
-        elif want.all_devices:
-            yield from self._next_of_all(at, want)
+        alternative = alternatives[position.alternative]
+        if position.device == self._counts[id(alternative)]:
+            yield _Position(position.claim, position.request + 1)
+        elif alternative.all_devices:
+            yield from self._next_of_all(position, alternative)
         else:
-            yield from self._any(at, want)
+            yield from self._next_candidate(position, alternative)
 
-    def _next_of_all(self, at: _Position, want: Want) -> Iterator[_Position]:
-        device = self._all[id(want)][at.device]
+    def _next_of_all(self, position: _Position, alternative: Alternative) -> Iterator[_Position]:
+        device = self._all[id(alternative)][position.device]
         try:
-            chosen = self._trial.choose(at.claim, want, device, must=True)
+            chosen = self._partial.choose(position.claim, alternative, device, must=True)
         except ConstraintError:
             text = f"cannot add device {device.id} because a claim constraint would not be satisfied"
-            raise self._error(at.claim, want, text) from None
+            raise self._error(position.claim, alternative, text) from None
         if chosen:
-            yield at._replace(device=at.device + 1)
-            self._trial.take_back(at.claim)
+            yield position._replace(device=position.device + 1)
+            self._partial.undo(position.claim)
 
-    def _any(self, at: _Position, want: Want) -> Iterator[_Position]:
-        trial = self._trial
-        found = candidates(self._view, want.selection)
+    def _next_candidate(self, position: _Position, alternative: Alternative) -> Iterator[_Position]:
+        partial = self._partial
+        matches = candidates(self._view, alternative.selection)
         failed: set[Hashable] = set()
-        for k in range(at.start, len(found)):
-            device, refusal = found[k]
+        for k in range(position.start, len(matches)):
+            device, error = matches[k]
             self._steps += 1
-            if self._steps > MOST_STEPS:
+            if self._steps > MAX_STEPS:
                 raise SearchTimeout
-            if device is not None and not trial.available(at.claim, want, device):
+            if device is not None and not partial.available(position.claim, alternative, device):
                 continue
-            if refusal is not None:
-                raise SearchError(at.claim, refusal)
+            if error is not None:
+                raise SearchError(position.claim, error)
             assert device is not None
-            if failed and trial.kind(device) in failed:
+            if failed and partial.kind(device) in failed:
                 continue
-            losses = trial.losses
-            if trial.choose(at.claim, want, device, must=False):
-                again = device.shared and self._repeats
-                yield at._replace(device=at.device + 1, start=k if again else k + 1)
-                trial.take_back(at.claim)
+            losses = partial.losses
+            if partial.choose(position.claim, alternative, device, must=False):
+                repeatable = device.shared and self._repeats
+                yield position._replace(device=position.device + 1, start=k if repeatable else k + 1)
+                partial.undo(position.claim)
                 # Counters lost in the meantime make the next device no longer equivalent.
-                if not device.shared and trial.losses == losses:
-                    failed.add(trial.kind(device))
+                if not device.shared and partial.losses == losses:
+                    failed.add(partial.kind(device))

@@ -16,7 +16,7 @@ from .cel.values import pack_quantity, pack_version
 from .devices import Device, qualified
 
 
-class Refusal(NamedTuple):
+class AllocatorError(NamedTuple):
     """An error that ends the attempt; `of_claim` says that the claim's key comes before the text."""
 
     text: str
@@ -27,7 +27,7 @@ class Refusal(NamedTuple):
         return f"claim {claim}{self.text}" if self.of_claim else self.text
 
 
-Answer = bool | Refusal
+Match = bool | AllocatorError
 """Whether a device is taken, or the error that its selectors end in."""
 
 
@@ -40,7 +40,7 @@ class Selection:
         Its place among all selections.
     """
 
-    __slots__ = ("_answers", "_class_name", "_class_programs", "_own_programs", "_values", "number")
+    __slots__ = ("_class_name", "_class_programs", "_matches", "_request_programs", "_values", "number")
 
     def __init__(
         self,
@@ -48,33 +48,33 @@ class Selection:
         values: "ContentValues",
         class_name: str,
         class_programs: Sequence[Program],
-        own_programs: Sequence[Program],
+        request_programs: Sequence[Program],
     ) -> None:
         self.number = number
         self._values = values
         self._class_name = class_name
         self._class_programs = tuple(class_programs)
-        self._own_programs = tuple(own_programs)
-        self._answers: dict[int, Answer] = {}
+        self._request_programs = tuple(request_programs)
+        self._matches: dict[int, Match] = {}
 
-    def answer(self, device: Device) -> Answer:
+    def match(self, device: Device) -> Match:
         """Whether a device is taken."""
-        found = self._answers.get(device.content)
-        if found is None:
-            found = self._answers[device.content] = self._ask(self._values.of(device))
-        return found
+        match = self._matches.get(device.content)
+        if match is None:
+            match = self._matches[device.content] = self._evaluate(self._values.of(device))
+        return match
 
-    def _ask(self, values: DeviceValues) -> Answer:
+    def _evaluate(self, values: DeviceValues) -> Match:
         for programs, where, of_claim in (
             (self._class_programs, f"class {self._class_name}", False),
-            (self._own_programs, "", True),
+            (self._request_programs, "", True),
         ):
             for k, program in enumerate(programs):
                 try:
                     if not program.matches(values):
                         return False
-                except EvaluationError as wrong:
-                    return Refusal(f"{where}: selector #{k}: CEL runtime error: {wrong}", of_claim)
+                except EvaluationError as error:
+                    return AllocatorError(f"{where}: selector #{k}: CEL runtime error: {error}", of_claim)
         return True
 
 
@@ -82,14 +82,14 @@ class ContentValues:
     """The CEL values of devices, built once for each distinct content."""
 
     def __init__(self) -> None:
-        self._made: dict[int, DeviceValues] = {}
+        self._by_content: dict[int, DeviceValues] = {}
 
     def of(self, device: Device) -> DeviceValues:
         """Return a device's variables."""
-        found = self._made.get(device.content)
-        if found is None:
-            found = self._made[device.content] = _values(device)
-        return found
+        values = self._by_content.get(device.content)
+        if values is None:
+            values = self._by_content[device.content] = _values(device)
+        return values
 
 
 def _values(device: Device) -> DeviceValues:
@@ -133,7 +133,7 @@ class Selections:
 
     def __init__(self, classes: Mapping[str, api.DeviceClass]) -> None:
         self._classes = classes
-        self._made: dict[tuple[str | None, tuple[str, ...]], Selection] = {}
+        self._selections: dict[tuple[str | None, tuple[str, ...]], Selection] = {}
         self._values = ContentValues()
 
     def of(self, class_name: str | None, selectors: Sequence[api.DeviceSelector]) -> Selection | None:
@@ -147,12 +147,12 @@ class Selections:
             if item is None:
                 return None
             class_selectors = item.spec.selectors
-        own = programs(selectors)
-        key = (class_name, tuple(program.expression for program in own))
-        found = self._made.get(key)
-        if found is None:
+        request_programs = programs(selectors)
+        key = (class_name, tuple(program.expression for program in request_programs))
+        selection = self._selections.get(key)
+        if selection is None:
             of_class = programs(class_selectors)
-            found = self._made[key] = Selection(
-                len(self._made), self._values, class_name or "", of_class, own
+            selection = self._selections[key] = Selection(
+                len(self._selections), self._values, class_name or "", of_class, request_programs
             )
-        return found
+        return selection

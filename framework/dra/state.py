@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from .allocation import Allocation, Result
+from .allocation import Allocation, DeviceResult
 from .capacity import Amounts
 from .index import Consumer, DeviceIndex, device_index
 from .pod_claims import is_extended
@@ -25,7 +25,15 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _NOTHING: Final[Amounts] = {}
-_MAPS: Final = ("_brought", "allocations", "reserved", "_claims_of", "_exclusive", "_shares", "_consumed")
+_MAPS: Final = (
+    "_added_by_pod",
+    "allocations",
+    "reserved",
+    "_claims_of",
+    "_exclusive",
+    "_shares",
+    "_consumed",
+)
 _stamps = count(1)
 
 
@@ -45,7 +53,7 @@ class ClaimState:
     """
 
     __slots__ = (
-        "_brought",
+        "_added_by_pod",
         "_claims_of",
         "_consumed",
         "_exclusive",
@@ -68,8 +76,8 @@ class ClaimState:
         self._shares: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
         # For each pod, the allocations and reservations made by its `place`.
-        self._brought: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
-        for key, allocation in index.given.items():
+        self._added_by_pod: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
+        for key, allocation in index.initial_allocations.items():
             self._allocate(key, allocation)
         for claim in index.claims.values():
             for reference in () if index.is_vacant(claim) else claim.status.reserved_for:
@@ -101,7 +109,7 @@ class ClaimState:
         ]
         for key, consumer in new:
             self._reserve(key, consumer)
-        self._brought[i] = (tuple(allocations), tuple(new))
+        self._added_by_pod[i] = (tuple(allocations), tuple(new))
 
     def remove(self, i: int) -> None:
         """Release the claims of pod i, and deallocate those without another consumer."""
@@ -109,11 +117,11 @@ class ClaimState:
             self._release(key, i)
             if key not in self.reserved:
                 self.deallocate(key)
-        self._brought.pop(i, None)
+        self._added_by_pod.pop(i, None)
 
     def take_back(self, i: int) -> None:
         """Undo the `place` of pod i; of several, the last one first."""
-        allocated, reserved = self._brought.pop(i, ((), ()))
+        allocated, reserved = self._added_by_pod.pop(i, ((), ()))
         for key, consumer in reserved:
             self._release(key, consumer)
         for key in allocated:
@@ -138,9 +146,10 @@ class ClaimState:
         consumers = self.reserved.get(key, frozenset())
         return (
             len(consumers) <= 1
-            and key not in self._index.held_fast
+            and key not in self._index.never_deallocated
             and all(
-                isinstance(i, int) and i in self._index.queued and i not in self._brought for i in consumers
+                isinstance(i, int) and i in self._index.queued and i not in self._added_by_pod
+                for i in consumers
             )
         )
 
@@ -183,15 +192,15 @@ class ClaimState:
     def _allocate(self, key: str, allocation: Allocation) -> None:
         self.allocations[key] = allocation
         for result in allocation.results:
-            self._take(result, 1)
+            self._update_usage(result, 1)
 
     def _free(self, key: str) -> None:
         allocation = self.allocations.pop(key, None)
         if allocation is not None:
             for result in allocation.results:
-                self._take(result, -1)
+                self._update_usage(result, -1)
 
-    def _take(self, result: Result, sign: int) -> None:
+    def _update_usage(self, result: DeviceResult, sign: int) -> None:
         if result.admin:
             return
         inventory = self._index.inventory
@@ -205,10 +214,10 @@ class ClaimState:
         if not counts[identity]:
             del counts[identity]
         if shared:
-            have = self._consumed.get(identity, _NOTHING)
+            consumed = self._consumed.get(identity, _NOTHING)
             self._consumed[identity] = {
-                **have,
-                **{name: have.get(name, Fraction(0)) + sign * amount for name, amount in result.taken},
+                **consumed,
+                **{name: consumed.get(name, Fraction(0)) + sign * amount for name, amount in result.consumed},
             }
 
     def _reserve(self, key: str, consumer: Consumer) -> None:
@@ -217,9 +226,9 @@ class ClaimState:
             self._claims_of[consumer] = (*self._claims_of.get(consumer, ()), key)
 
     def _release(self, key: str, consumer: Consumer) -> None:
-        left = self.reserved[key] - {consumer}
-        if left:
-            self.reserved[key] = left
+        remaining = self.reserved[key] - {consumer}
+        if remaining:
+            self.reserved[key] = remaining
         else:
             del self.reserved[key]
         if isinstance(consumer, int):

@@ -34,26 +34,26 @@ def tolerated(taints: Iterable[api.DeviceTaint], tolerations: tuple[api.DeviceTo
     return all(any(tolerates(t, taint) for t in tolerations) for taint in taints)
 
 
-def put_taints(
+def apply_taints(
     devices: Iterable["Device"], rules: Iterable[api.DeviceTaintRule], selections: "Selections"
 ) -> None:
     """Give every device its repelling taints: its own, then those of the rules that name it."""
     rules = [rule for rule in rules if repels(rule.spec.taint) and rule.spec.device_selector is not None]
     for device in devices:
-        own = tuple(taint for taint in device.spec.taints if repels(taint))
-        more = tuple(rule.spec.taint for rule in rules if _names(rule.spec, device, selections))
-        device.taints = own + more
+        device_taints = tuple(taint for taint in device.spec.taints if repels(taint))
+        rule_taints = tuple(rule.spec.taint for rule in rules if _selects(rule.spec, device, selections))
+        device.taints = device_taints + rule_taints
 
 
-def _names(rule: api.DeviceTaintRuleSpec, device: "Device", selections: "Selections") -> bool:
+def _selects(rule: api.DeviceTaintRuleSpec, device: "Device", selections: "Selections") -> bool:
     """Whether a rule is about a device; one whose selector fails on a device is not."""
-    where = rule.device_selector
-    assert where is not None
+    selector = rule.device_selector
+    assert selector is not None
     id_ = device.id
-    wanted = ((where.driver, id_.driver), (where.pool, id_.pool), (where.device, id_.device))
-    if any(name is not None and name != have for name, have in wanted):
+    fields = ((selector.driver, id_.driver), (selector.pool, id_.pool), (selector.device, id_.device))
+    if any(name is not None and name != actual for name, actual in fields):
         return False
-    if where.device_class_name is None and not where.selectors:
+    if selector.device_class_name is None and not selector.selectors:
         return True
-    selection = selections.of(where.device_class_name, where.selectors)
-    return selection is not None and selection.answer(device) is True
+    selection = selections.of(selector.device_class_name, selector.selectors)
+    return selection is not None and selection.match(device) is True

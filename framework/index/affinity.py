@@ -150,15 +150,19 @@ class TermParser:
 
     def _parse(self, affinity: Affinity, namespace: str) -> PodTerms:
         parse = partial(_parse_term, namespace, self._select_namespaces)
-        to, away = affinity.pod_affinity, affinity.pod_anti_affinity
+        attracting, repelling = affinity.pod_affinity, affinity.pod_anti_affinity
         return PodTerms(
-            required_affinity=tuple(map(parse, to.required if to else ())),
-            required_anti_affinity=tuple(map(parse, away.required if away else ())),
+            required_affinity=tuple(map(parse, attracting.required if attracting else ())),
+            required_anti_affinity=tuple(map(parse, repelling.required if repelling else ())),
             preferred_affinity=tuple(
-                parse(w.pod_affinity_term, w.weight) for w in (to.preferred if to else ()) if w.weight
+                parse(w.pod_affinity_term, w.weight)
+                for w in (attracting.preferred if attracting else ())
+                if w.weight
             ),
             preferred_anti_affinity=tuple(
-                parse(w.pod_affinity_term, w.weight) for w in (away.preferred if away else ()) if w.weight
+                parse(w.pod_affinity_term, w.weight)
+                for w in (repelling.preferred if repelling else ())
+                if w.weight
             ),
         )
 

@@ -26,7 +26,7 @@ from .caches import Dependency, cached, cached_attribute
 from .fallback import criteria_held
 from .matchers import Matcher, MatcherIndex, UnitMembers
 from .owners import DefaultSelectors
-from .parse_cache import Readings
+from .parse_cache import ParseCache
 from .podinfo import (
     EARLIEST,
     PodInfo,
@@ -50,13 +50,13 @@ T = TypeVar("T")
 
 # The inputs that affect how a pod is parsed, besides the pod, the time, services and controllers
 # (`_reads_alike`).
-_READ_WITH: Final = ("feature_gates", "kube_version", "configuration")
+_PARSE_INPUTS: Final = ("feature_gates", "kube_version", "configuration")
 
 # Scores multiply an amount by 100; sums and products of amounts below this stay inside 64 bits.
 _EXACT_IN_64_BITS: Final = 2**55
 
 # Pods between two reports of how many are read.
-_PODS_UNHEARD: Final = 1024
+_PODS_PER_REPORT: Final = 1024
 
 
 class Cluster:
@@ -109,7 +109,7 @@ class Cluster:
     unit_pods : list of int
         A pod of each count class.
 
-    readings : Readings
+    readings : ParseCache
         Parsed objects that a similar cluster can reuse.
 
     `units`, `unit_of`, `unit_pods` and the numbers of classes in `pods` are there once `framework.build` has
@@ -136,8 +136,8 @@ class Cluster:
         self.namespaces = self._namespaces()
         self._selectors = DefaultSelectors(snapshot)
         self.caches: dict[Hashable, Any] = {}
-        before = like.readings if like is not None and self._reads_alike(like) else None
-        self.readings: Readings = Readings(self.gates, before)
+        before = like.readings if like is not None and self._parses_equally(like) else None
+        self.readings: ParseCache = ParseCache(self.gates, before)
         self.pods, requests = self._read_pods(watch)
         self.pod_index = {info.key: info.index for info in self.pods}
         self.asked = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
@@ -147,15 +147,15 @@ class Cluster:
 
     def _namespaces(self) -> dict[str, Mapping[str, str]]:
         # The API server labels every namespace with its name; one that a dump lacks has at least that label.
-        known: dict[str, Mapping[str, str]] = {
+        labels: dict[str, Mapping[str, str]] = {
             name: {"kubernetes.io/metadata.name": name}
             for name in dict.fromkeys(pod.metadata.namespace for pod in self.snapshot.pods)
         }
-        known.update(
+        labels.update(
             (item.name, {"kubernetes.io/metadata.name": item.name, **item.metadata.labels})
             for item in self.snapshot.namespaces
         )
-        return known
+        return labels
 
     def _relevant_pods(self) -> Iterator[tuple[Pod, int]]:
         for pod in self.snapshot.pods:
@@ -168,17 +168,17 @@ class Cluster:
                     continue
             yield pod, node
 
-    def _reads_alike(self, other: "Cluster") -> bool:
+    def _parses_equally(self, other: "Cluster") -> bool:
         """Whether both read a pod in the same way, but for the time."""
-        mine, theirs = self.snapshot, other.snapshot
+        snapshot, other_snapshot = self.snapshot, other.snapshot
         return (
-            all(getattr(mine, name) is getattr(theirs, name) for name in _READ_WITH)
+            all(getattr(snapshot, name) is getattr(other_snapshot, name) for name in _PARSE_INPUTS)
             and self.namespaces == other.namespaces
-            and self._selectors.select_alike(other._selectors)  # noqa: SLF001
+            and self._selectors.selects_equally(other._selectors)  # noqa: SLF001
         )
 
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
-        readings = self.readings
+        parse_cache = self.readings
         gates, now = self.gates, self.snapshot.now
         sidecars = gates.enabled("SidecarContainers")
         guards = gates.enabled("DisruptionPolicyInPriorityClass")
@@ -189,29 +189,29 @@ class Cluster:
         }
         preempting = {name for name, profile in self.profiles.items() if profile.preempts}
 
-        def held(pod: Pod) -> frozenset[str]:
+        def fallback_criteria(pod: Pod) -> frozenset[str]:
             return criteria_held(pod, spread.get(pod.spec.scheduler_name), now) if fallback else frozenset()
 
         terms = TermParser(self.namespaces)
         infos: list[PodInfo] = []
         requests: list[Requests] = []
         for source, node in self._relevant_pods():
-            if len(infos) % _PODS_UNHEARD == 0:
+            if len(infos) % _PODS_PER_REPORT == 0:
                 watch("indexing: pods", len(infos), len(self.snapshot.pods))
-            read = readings.known(source)
-            if read is not None and (read[0].initial_node >= 0) == (node >= 0):
-                info = read[0].again()
+            parsed = parse_cache.lookup(source)
+            if parsed is not None and (parsed[0].initial_node >= 0) == (node >= 0):
+                info = parsed[0].again()
                 info.index, info.initial_node = len(infos), node
                 info.start = source.status.start_time or now
-                if fallback and (holds := held(info.pod)) != info.held:
-                    info.held, info.signature = holds, -1
+                if fallback and (criteria := fallback_criteria(info.pod)) != info.held:
+                    info.held, info.signature = criteria, -1
                 infos.append(info)
-                requests.append(read[1])
-                readings.keep(source, info, read[1])
+                requests.append(parsed[1])
+                parse_cache.store(source, info, parsed[1])
                 continue
             pod = without_gated_fields(source, self.gates)
             spec = pod.spec
-            requests.append(readings.wanted.of(pod, on_node=node >= 0))
+            requests.append(parse_cache.wanted.of(pod, on_node=node >= 0))
             labels = pod.metadata.labels
             infos.append(
                 PodInfo(
@@ -237,23 +237,25 @@ class Cluster:
                     created=pod.metadata.creation_timestamp or EARLIEST,
                     initial_node=node,
                     nominated=pod.status.nominated_node_name or "",
-                    held=held(pod),
+                    held=fallback_criteria(pod),
                     default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
                 )
             )
-            readings.keep(source, infos[-1], requests[-1])
+            parse_cache.store(source, infos[-1], requests[-1])
         return tuple(infos), requests
 
     def _number_resources(self, requests: list[Requests]) -> None:
-        seen = dict.fromkeys(FIRST_RESOURCES)
-        for wanted in {id(each): each for each in requests}.values():
-            seen.update(dict.fromkeys(wanted.request))
-            seen.update(dict.fromkeys(wanted.usage))
+        resources = dict.fromkeys(FIRST_RESOURCES)
+        for pod_requests in {id(each): each for each in requests}.values():
+            resources.update(dict.fromkeys(pod_requests.request))
+            resources.update(dict.fromkeys(pod_requests.usage))
         for profile in self.profiles.values():
             fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
             balanced = cast("NodeResourcesBalancedAllocationArgs", profile.args(names.BALANCED_ALLOCATION))
-            seen.update((item.name, None) for item in (*fit.scoring_strategy.resources, *balanced.resources))
-        self.resources = tuple(seen)
+            resources.update(
+                (item.name, None) for item in (*fit.scoring_strategy.resources, *balanced.resources)
+            )
+        self.resources = tuple(resources)
         self.resource_index = {name: r for r, name in enumerate(self.resources)}
 
         def vector(amounts: Mapping[str, int]) -> tuple[int, ...]:
@@ -262,36 +264,41 @@ class Cluster:
         if self.readings.begin_signatures(self.resources):
             for info in self.pods:
                 info.signature = -1
-        known: dict[int, PodInfo] = {}
+        representatives: dict[int, PodInfo] = {}
         copies: Counter[int] = Counter()
-        for info, wanted in zip(self.pods, requests, strict=True):
-            alike = known.setdefault(id(wanted), info)
-            copies[id(wanted)] += 1
-            if alike is info:
-                info.request = vector(wanted.request)
-                info.usage = info.request if wanted.usage is wanted.request else vector(wanted.usage)
-                info.score_request = vector(wanted.score_request)
-                info.nonzero = (wanted.score_usage.get("cpu", 0), wanted.score_usage.get("memory", 0))
+        for info, pod_requests in zip(self.pods, requests, strict=True):
+            first = representatives.setdefault(id(pod_requests), info)
+            copies[id(pod_requests)] += 1
+            if first is info:
+                info.request = vector(pod_requests.request)
+                info.usage = (
+                    info.request if pod_requests.usage is pod_requests.request else vector(pod_requests.usage)
+                )
+                info.score_request = vector(pod_requests.score_request)
+                info.nonzero = (
+                    pod_requests.score_usage.get("cpu", 0),
+                    pod_requests.score_usage.get("memory", 0),
+                )
             else:
-                info.request, info.usage = alike.request, alike.usage
-                info.score_request, info.nonzero = alike.score_request, alike.nonzero
+                info.request, info.usage = first.request, first.usage
+                info.score_request, info.nonzero = first.score_request, first.nonzero
 
-        offered = [self.readings.offered(node) for node in self.nodes]
-        most = max((amount for node in offered for amount in node.values()), default=0)
-        taken = sum(
+        allocatable = [self.readings.allocatable(node) for node in self.nodes]
+        max_allocatable = max((amount for node in allocatable for amount in node.values()), default=0)
+        total_usage = sum(
             copies[each] * (sum(map(max, info.usage, info.score_request)) + sum(info.nonzero))
-            for each, info in known.items()
+            for each, info in representatives.items()
         )
-        self.dtype: type = np.int64 if max(most, taken) < _EXACT_IN_64_BITS else object
+        self.dtype: type = np.int64 if max(max_allocatable, total_usage) < _EXACT_IN_64_BITS else object
 
         def table(rows: list[tuple[int, ...]], width: int) -> NDArray[Any]:
             return np.array(rows, dtype=self.dtype).reshape(len(rows), width)
 
         width = len(self.resources)
-        self.allocatable = table([vector(node) for node in offered], width).T.copy()
+        self.allocatable = table([vector(node) for node in allocatable], width).T.copy()
         self.usage = table([info.usage for info in self.pods], width)
         self.nonzero = table([info.nonzero for info in self.pods], 2)
-        self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in offered], dtype=np.int64)
+        self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in allocatable], dtype=np.int64)
 
     def _queue(self) -> None:
         pending: list[int] = []
@@ -331,10 +338,10 @@ class Cluster:
         Other pending pods are excluded. Numbers, `round`, `levels` and `priorities` stay the round's, so that
         every part has the same tiers, and they mean the same in each.
         """
-        kept = frozenset(pods)
+        queued = frozenset(pods)
         part = copy(self)
         vars(part).update(
-            pending=tuple(i for i in self.pending if i in kept), caches={}, _domains=self._domains
+            pending=tuple(i for i in self.pending if i in queued), caches={}, _domains=self._domains
         )
         return part
 

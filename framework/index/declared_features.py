@@ -18,12 +18,12 @@ BIND_MOUNT_OPTIONS: Final = "VolumeBindMountOptions"  # 1.37
 
 def required_features(spec: PodSpec) -> frozenset[str]:
     """Return the features that a pod needs of its node."""
-    found: set[str] = set()
+    features: set[str] = set()
     containers = (*spec.containers, *spec.init_containers)
     if any(rule.action == "RestartAllContainers" for c in containers for rule in c.restart_policy_rules):
-        found.add(RESTART_ALL)
+        features.add(RESTART_ALL)
     if any(container.volume_mounts for container in containers):
-        found.add(BIND_MOUNT_OPTIONS)
+        features.add(BIND_MOUNT_OPTIONS)
     if spec.host_network and spec.host_users is False:
-        found.add(HOST_NETWORK_USERS)
-    return frozenset(found)
+        features.add(HOST_NETWORK_USERS)
+    return frozenset(features)

@@ -68,13 +68,13 @@ def criteria_held(pod: Pod, args: PodTopologySpreadArgs | None, now: datetime) -
     if not named:
         return frozenset()
     timeout = args.node_provisioning_timeout if args is not None else None
-    held = {
+    satisfied = {
         "PreemptionFailed": preemption_failed(pod),
         "NodeProvisioningFailed": provisioning_failed(pod, now, timeout),
     }
-    return frozenset(name for name in named if held[name])
+    return frozenset(name for name in named if satisfied[name])
 
 
-def falls_back(criteria: Sequence[str], held: frozenset[str]) -> bool:
+def falls_back(criteria: Sequence[str], satisfied: frozenset[str]) -> bool:
     """Whether a constraint with these criteria is soft: it has some, and all of them hold."""
-    return bool(criteria) and held.issuperset(criteria)
+    return bool(criteria) and satisfied.issuperset(criteria)

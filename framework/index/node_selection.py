@@ -25,13 +25,13 @@ def requirement_mask(cluster: "Cluster", item: Requirement) -> Bools:
         case "DoesNotExist":
             return ~domains.present
         case "In" | "NotIn":
-            found = np.zeros(domains.size, dtype=np.bool_)
-            found[[domains.numbers[value] for value in item.values if value in domains.numbers]] = True
-            listed = domains.to_nodes(found, missing=False)
+            is_listed = np.zeros(domains.size, dtype=np.bool_)
+            is_listed[[domains.numbers[value] for value in item.values if value in domains.numbers]] = True
+            listed = domains.to_nodes(is_listed, missing=False)
             return listed if item.operator == "In" else ~listed
         case "Gt" | "Lt":
-            judged = np.array([item.matches({item.key: value}) for value in domains.values], dtype=np.bool_)
-            return domains.to_nodes(judged, missing=False)
+            matches = np.array([item.matches({item.key: value}) for value in domains.values], dtype=np.bool_)
+            return domains.to_nodes(matches, missing=False)
 
 
 def term_mask(cluster: "Cluster", term: CompiledTerm) -> Bools:

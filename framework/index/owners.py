@@ -39,7 +39,7 @@ class DefaultSelectors:
         self._index: SelectorIndex[dict[str, str]] | None = None
         self._merged: dict[tuple[object, ...], CompiledSelector] = {}
 
-    def select_alike(self, other: "DefaultSelectors") -> bool:
+    def selects_equally(self, other: "DefaultSelectors") -> bool:
         """Whether both give every pod the same selector."""
         return (self._services, self._owners) == (other._services, other._owners)  # noqa: SLF001
 
@@ -52,11 +52,13 @@ class DefaultSelectors:
             pairs.update(selector)
         extra: CompiledSelector | None = None
         if controller is not None and (controller.api_version, controller.kind) in _CONTROLLERS:
-            found = self._owners.get((controller.api_version, controller.kind, namespace, controller.name))
-            if isinstance(found, dict):
-                pairs.update(found)
-            elif found is not None:
-                extra = found.compiled
+            owner_selector = self._owners.get(
+                (controller.api_version, controller.kind, namespace, controller.name)
+            )
+            if isinstance(owner_selector, dict):
+                pairs.update(owner_selector)
+            elif owner_selector is not None:
+                extra = owner_selector.compiled
         key = (extra, *pairs.items())
         if key not in self._merged:
             self._merged[key] = _selector_of(pairs).and_also(*(extra.requirements if extra else ()))

@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 # Tables with more entries are not reused: stale entries are never dropped individually, and a signature takes
 # about a kilobyte.
-_MOST: Final = 30_000
+_MAX_ENTRIES: Final = 30_000
 
 
-class Readings:
+class ParseCache:
     """A cluster's parse cache, optionally inherited from a cluster that parses pods the same way.
 
     Parameters
     ----------
     gates : FeatureGates
-    before : Readings, optional
+    before : ParseCache, optional
         Of the other cluster.
 
     Attributes
@@ -39,7 +39,7 @@ class Readings:
         table, which have the same resources.
     """
 
-    def __init__(self, gates: FeatureGates, before: Readings | None) -> None:
+    def __init__(self, gates: FeatureGates, before: ParseCache | None) -> None:
         self.pods: dict[int, tuple[Pod, PodInfo, Requests]] = {}
         self.nodes: dict[int, tuple[Node, Mapping[str, int]]] = {}
         self._pods_before = {} if before is None else before.pods
@@ -47,25 +47,25 @@ class Readings:
         self.wanted = RequestsIndex(gates)
         self.signatures: dict[Hashable, int] = {}
         self.resources: tuple[str, ...] = ()
-        if before is not None and len(before.wanted) <= _MOST:
+        if before is not None and len(before.wanted) <= _MAX_ENTRIES:
             self.wanted = before.wanted
         if before is not None:
             self.signatures, self.resources = before.signatures, before.resources
 
-    def known(self, pod: Pod) -> tuple[PodInfo, Requests] | None:
+    def lookup(self, pod: Pod) -> tuple[PodInfo, Requests] | None:
         """Return the other cluster's parsed values for a pod; None if it has none."""
-        found = self._pods_before.get(id(pod))
-        return None if found is None else found[1:]
+        entry = self._pods_before.get(id(pod))
+        return None if entry is None else entry[1:]
 
-    def keep(self, pod: Pod, info: PodInfo, requests: Requests) -> None:
+    def store(self, pod: Pod, info: PodInfo, requests: Requests) -> None:
         """Store the parsed values of a pod."""
         self.pods[id(pod)] = pod, info, requests
 
-    def offered(self, node: Node) -> Mapping[str, int]:
+    def allocatable(self, node: Node) -> Mapping[str, int]:
         """Return a node's allocatable resources, in the scheduler's units."""
-        found = self._nodes_before.get(id(node)) or (node, in_units(node.status.allocatable))
-        self.nodes[id(node)] = found
-        return found[1]
+        entry = self._nodes_before.get(id(node)) or (node, in_units(node.status.allocatable))
+        self.nodes[id(node)] = entry
+        return entry[1]
 
     def begin_signatures(self, resources: tuple[str, ...]) -> bool:
         """Whether the signatures taken over are forgotten, since they are about other resources."""
@@ -77,5 +77,5 @@ class Readings:
     def end(self) -> None:
         """Stop reusing earlier readings, and drop tables that are too large to pass on."""
         self._pods_before, self._nodes_before = {}, {}
-        if len(self.signatures) > _MOST:
+        if len(self.signatures) > _MAX_ENTRIES:
             self.signatures, self.resources = {}, ()

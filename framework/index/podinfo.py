@@ -126,28 +126,28 @@ class RequestsIndex:
 
     def __init__(self, gates: FeatureGates) -> None:
         self._gates = gates
-        self._known: dict[tuple[object, ...], tuple[Pod, Requests]] = {}
+        self._entries: dict[tuple[object, ...], tuple[Pod, Requests]] = {}
 
     def __len__(self) -> int:
-        return len(self._known)
+        return len(self._entries)
 
     def of(self, pod: Pod, *, on_node: bool) -> Requests:
         """Return a pod's requests; a pod that is on no node has no status that could differ from its spec."""
         spec, status = pod.spec, pod.status
-        given = [
+        statuses = [
             (item.name, id(item.resources), id(item.allocated_resources))
             for item in (*status.container_statuses, *status.init_container_statuses)
             if on_node and (item.resources is not None or item.allocated_resources)
         ]
-        if spec.resources is not None or spec.overhead or (given and pod.condition("PodResizePending")):
+        if spec.resources is not None or spec.overhead or (statuses and pod.condition("PodResizePending")):
             return _requests_of(pod, on_node=on_node, gates=self._gates)
-        key: tuple[object, ...] = (id(spec.containers), id(spec.init_containers), *given)
+        key: tuple[object, ...] = (id(spec.containers), id(spec.init_containers), *statuses)
         if self._gates.resize_by_sums and status.resources:
             key += (tuple(status.resources.requests.items()), tuple(status.allocated_resources.items()))
-        found = self._known.get(key)
-        if found is None:
-            found = self._known[key] = pod, _requests_of(pod, on_node=on_node, gates=self._gates)
-        return found[1]
+        entry = self._entries.get(key)
+        if entry is None:
+            entry = self._entries[key] = pod, _requests_of(pod, on_node=on_node, gates=self._gates)
+        return entry[1]
 
 
 def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:

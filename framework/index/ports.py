@@ -44,11 +44,11 @@ def host_ports(pod: Pod, *, sidecars: bool = True) -> frozenset[HostPort]:
     return frozenset(ports) if ports else _NO_PORTS
 
 
-def conflict(wanted: Iterable[HostPort], used: Iterable[HostPort]) -> bool:
+def conflict(requested: Iterable[HostPort], used: Iterable[HostPort]) -> bool:
     """Whether a wanted port is taken: same protocol and port, same address or one of them is all."""
-    taken = list(used)
+    used_ports = list(used)
     return any(
         a.port == b.port and a.protocol == b.protocol and (a.ip == b.ip or ANY_ADDRESS in (a.ip, b.ip))
-        for a in wanted
-        for b in taken
+        for a in requested
+        for b in used_ports
     )

@@ -62,18 +62,18 @@ def readable(resource: str, number: int) -> str:
     return exact
 
 
-def short_of(resource: str, wanted: int, free: int, offered: int) -> Missing:
+def short_of(resource: str, requested: int, free: int, allocatable: int) -> Missing:
     """Report that a node has too little of a resource."""
-    short = wanted - free
-    numbers = {"wanted": wanted, "free": free, "allocatable": offered, "short": short}
-    words = {name: readable(resource, number) for name, number in numbers.items()}
-    unit = "pod" if resource == "pods" and wanted == 1 else resource
+    short = requested - free
+    numbers = {"wanted": requested, "free": free, "allocatable": allocatable, "short": short}
+    formatted = {name: readable(resource, number) for name, number in numbers.items()}
+    unit = "pod" if resource == "pods" and requested == 1 else resource
     return Missing(
         what=resource,
         text="{wanted} {unit} requested, {free} of {allocatable} free: {short} short".format(
-            unit=unit, **words
+            unit=unit, **formatted
         ),
-        gap=short / max(wanted, 1),
+        gap=short / max(requested, 1),
         facts={name: amount(resource, number) for name, number in numbers.items()},
     )
 

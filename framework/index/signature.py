@@ -37,8 +37,8 @@ def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
     entries = info.pod.spec.resource_claims
     if not entries:
         return ""
-    made = any(entry.resource_claim_template_name for entry in entries)
-    return entries, info.key if made or info.key in consumers else ""
+    from_template = any(entry.resource_claim_template_name for entry in entries)
+    return entries, info.key if from_template or info.key in consumers else ""
 
 
 def _extended(container: Container) -> tuple[Hashable, ...]:
@@ -62,7 +62,7 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
     spec = info.pod.spec
     node_affinity = spec.affinity.node_affinity if spec.affinity else None
     required = node_affinity.required if node_affinity else None
-    own = spec.topology_spread_constraints
+    constraints = spec.topology_spread_constraints
     return (
         info.scheduler,
         info.priority,
@@ -77,9 +77,9 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
         None if required is None else required.compiled,
         tuple((p.weight, p.preference.compiled) for p in (node_affinity.preferred if node_affinity else ())),
         spec.tolerations,
-        tuple(_spread(constraint) for constraint in own),
+        tuple(_spread(constraint) for constraint in constraints),
         info.held,
-        None if own else info.default_selector,
+        None if constraints else info.default_selector,
         tuple((c.image, _extended(c)) for c in (*spec.init_containers, *spec.containers)),
         tuple(volume.image.reference for volume in spec.volumes if volume.image),
         volumes,

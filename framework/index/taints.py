@@ -44,8 +44,8 @@ def _compares(toleration: Toleration, taint: Taint) -> bool:
     """Whether the taint's value is below (Lt) or above (Gt) the toleration's."""
     if decimal_integer(toleration.value) or decimal_integer(taint.value):
         return False
-    there, limit = int(taint.value), int(toleration.value)
-    return there < limit if toleration.operator == "Lt" else there > limit
+    value, limit = int(taint.value), int(toleration.value)
+    return value < limit if toleration.operator == "Lt" else value > limit
 
 
 def first_untolerated(
@@ -62,9 +62,9 @@ def count_soft_untolerated(
     taints: Sequence[Taint], tolerations: Sequence[Toleration], gates: FeatureGates
 ) -> int:
     """Count the PreferNoSchedule taints that nothing tolerates."""
-    able = [t for t in tolerations if t.effect in ("", "PreferNoSchedule")]
+    applicable = [t for t in tolerations if t.effect in ("", "PreferNoSchedule")]
     return sum(
-        taint.effect == "PreferNoSchedule" and not any(tolerates(t, taint, gates) for t in able)
+        taint.effect == "PreferNoSchedule" and not any(tolerates(t, taint, gates) for t in applicable)
         for taint in taints
     )
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
 
-MOST_MOVES: Final = 2000
+MAX_MOVES: Final = 2000
 """Pods that are tried at most: those on the nodes with the fewest."""
 
 
@@ -61,65 +61,65 @@ class FreeNodes(NamedTuple):
     cluster: Cluster
 
 
-def free_nodes(snapshot: Snapshot, most: int = MOST_MOVES) -> FreeNodes:
+def free_nodes(snapshot: Snapshot, max_pods: int = MAX_MOVES) -> FreeNodes:
     """Count free nodes, empty others by first fit, and bound how many could be emptied.
 
     Parameters
     ----------
     snapshot : Snapshot
-    most : int
+    max_pods : int
         How many pods are tried.
     """
-    found = _Movable(build_cluster(snapshot))
-    tried: list[int] = []
+    movable_pods = _MovablePods(build_cluster(snapshot))
+    candidates: list[int] = []
     pods = 0
-    for node in found.candidates():
-        pods += len(found.on[node])
-        if pods > most:
+    for node in movable_pods.candidates():
+        pods += len(movable_pods.by_node[node])
+        if pods > max_pods:
             break
-        tried.append(node)
-    keys = [found.cluster.pods[i].key for node in tried for i in found.on[node]]
-    twins = with_replacements(snapshot, keys)
-    cluster = build_cluster(twins.snapshot)
-    names = [found.cluster.node_names[node] for node in tried]
-    index = {cluster.pod_index[old]: cluster.pod_index[new] for old, new in twins.replacement.items()}
-    emptying = _Emptying(_Movable(cluster), index)
+        candidates.append(node)
+    keys = [movable_pods.cluster.pods[i].key for node in candidates for i in movable_pods.by_node[node]]
+    replacements = with_replacements(snapshot, keys)
+    cluster = build_cluster(replacements.snapshot)
+    names = [movable_pods.cluster.node_names[node] for node in candidates]
+    index = {cluster.pod_index[old]: cluster.pod_index[new] for old, new in replacements.replacement.items()}
+    emptying = _NodeEmptier(_MovablePods(cluster), index)
     emptied, moves = emptying.run([cluster.node_index[name] for name in names])
-    return FreeNodes(int(found.free.sum()), emptied, found.at_most(), moves, cluster)
+    return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.at_most(), moves, cluster)
 
 
-class _Movable:
+class _MovablePods:
     """The pods of a cluster that may move.
 
     Attributes
     ----------
-    on : mapping
+    by_node : mapping
         They, by their node.
-    kept : Bools
+    pinned : Bools
         Nodes that a pod keeps.
     free : Bools
     """
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.on: dict[int, list[int]] = {}
-        self.kept: Bools = np.zeros(cluster.n_nodes, dtype=bool)
+        self.by_node: dict[int, list[int]] = {}
+        self.pinned: Bools = np.zeros(cluster.n_nodes, dtype=bool)
         self._immovable: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=cluster.dtype)
-        found = movable(cluster, MoveOptions())
-        keeping = found.blocking()
+        movability = movable(cluster, MoveOptions())
+        blocking = movability.blocking()
         for i in cluster.bound:
             info = cluster.pods[i]
-            if i in found.reasons:
-                self.kept[info.initial_node] |= i in keeping
+            if i in movability.reasons:
+                self.pinned[info.initial_node] |= i in blocking
                 if not info.terminating:
-                    self._immovable[:, info.initial_node] += _taken(cluster, [i])
+                    self._immovable[:, info.initial_node] += _total_usage(cluster, [i])
             else:
-                self.on.setdefault(info.initial_node, []).append(i)
-        self.kept[[cluster.node_index[name] for name in protected_nodes(cluster.snapshot, MoveOptions())]] = (
-            True
-        )
-        occupied = self.kept.copy()
-        occupied[list(self.on)] = True
+                self.by_node.setdefault(info.initial_node, []).append(i)
+        self.pinned[
+            [cluster.node_index[name] for name in protected_nodes(cluster.snapshot, MoveOptions())]
+        ] = True
+        occupied = self.pinned.copy()
+        occupied[list(self.by_node)] = True
         self.free: Bools = ~occupied
 
     def candidates(self) -> list[int]:
@@ -127,10 +127,10 @@ class _Movable:
         cluster = self.cluster
         nodes = [
             node
-            for node, pods in self.on.items()
-            if not self.kept[node] and all(_simple(cluster, i) for i in pods)
+            for node, pods in self.by_node.items()
+            if not self.pinned[node] and all(_suits_first_fit(cluster, i) for i in pods)
         ]
-        return sorted(nodes, key=lambda node: (len(self.on[node]), node))
+        return sorted(nodes, key=lambda node: (len(self.by_node[node]), node))
 
     def at_most(self) -> int:
         """Return an upper bound on the further nodes that can be emptied.
@@ -139,33 +139,35 @@ class _Movable:
         its current load if that is larger.
         """
         cluster = self.cluster
-        moving, least = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
-        for node, pods in self.on.items():
-            moving[:, node] = _taken(cluster, pods)
-            least[:, node] = _taken(cluster, [i for i in pods if _simple(cluster, i)])
-            least[-1, node] = len(pods)
-        room = np.maximum(np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, moving)
-        needed = max(
-            _fewest(there[~self.kept], int(wanted.sum() - there[self.kept].sum()))
-            for there, wanted in zip(room, least, strict=True)
+        moving, min_usage = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
+        for node, pods in self.by_node.items():
+            moving[:, node] = _total_usage(cluster, pods)
+            min_usage[:, node] = _total_usage(cluster, [i for i in pods if _suits_first_fit(cluster, i)])
+            min_usage[-1, node] = len(pods)
+        capacity = np.maximum(
+            np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, moving
         )
-        others = cluster.n_nodes - int(self.kept.sum())
+        needed = max(
+            _min_nodes(available[~self.pinned], int(demand.sum() - available[self.pinned].sum()))
+            for available, demand in zip(capacity, min_usage, strict=True)
+        )
+        others = cluster.n_nodes - int(self.pinned.sum())
         return max(0, others - needed - int(self.free.sum()))
 
 
-def _taken(cluster: Cluster, pods: Sequence[int]) -> Ints:
+def _total_usage(cluster: Cluster, pods: Sequence[int]) -> Ints:
     """Return the pods' total usage of each resource, and their number."""
     return np.append(cluster.usage[pods].sum(axis=0), len(pods))
 
 
-def _fewest(room: Ints, amount: int) -> int:
+def _min_nodes(capacity: Ints, amount: int) -> int:
     """Return how many of the largest have the amount together."""
     if amount <= 0:
         return 0
-    return int(np.searchsorted(np.cumsum(np.sort(room)[::-1]), amount)) + 1
+    return int(np.searchsorted(np.cumsum(np.sort(capacity)[::-1]), amount)) + 1
 
 
-def _simple(cluster: Cluster, i: int) -> bool:
+def _suits_first_fit(cluster: Cluster, i: int) -> bool:
     """Whether first fit can compute a pod's usage on its new node."""
     info, pod = cluster.pods[i], cluster.pods[i].pod
     spec = pod.spec
@@ -179,24 +181,24 @@ def _simple(cluster: Cluster, i: int) -> bool:
     )
 
 
-class _Emptying:
+class _NodeEmptier:
     """The re-placing.
 
     Parameters
     ----------
-    twins : mapping
+    replacements : mapping
         The replacement of each pod.
     """
 
-    def __init__(self, movable: _Movable, twins: Mapping[int, int]) -> None:
+    def __init__(self, movable: _MovablePods, replacements: Mapping[int, int]) -> None:
         cluster = movable.cluster
-        self._twins = twins
+        self._replacements = replacements
         self._cluster, self._movable = cluster, movable
         self._state = State.initial(cluster, nominations=True)
         self._targets: Bools = ~movable.free
-        self._took_in: set[int] = set()
+        self._receivers: set[int] = set()
         self._allowed = {}
-        for i in (i for pods in movable.on.values() for i in pods):
+        for i in (i for pods in movable.by_node.values() for i in pods):
             for budget in budgets_of(cluster, i):
                 self._allowed[budget.index] = budget.allowed
         # nodes that cannot be emptied take first, then those that would be emptied last
@@ -207,17 +209,17 @@ class _Emptying:
         """Empty as many of the nodes as first fit does; return their number and the moves."""
         emptied, moves = 0, list[Move]()
         for node in nodes:
-            if node in self._took_in:
+            if node in self._receivers:
                 continue
-            done = self._emptied(node)
+            done = self._try_to_empty(node)
             if done is not None:
                 emptied += 1
                 moves += done
         return emptied, tuple(moves)
 
-    def _emptied(self, node: int) -> list[Move] | None:
+    def _try_to_empty(self, node: int) -> list[Move] | None:
         """Empty a node, or leave everything as it was and return None."""
-        pods = self._movable.on[node]
+        pods = self._movable.by_node[node]
         allowed = self._charged(pods)
         if allowed is None:
             return None
@@ -230,20 +232,22 @@ class _Emptying:
             state.remove(i)
             moves += (Mark(i), Leave(i))
         largest_first = sorted(pods, key=lambda i: (*(-amount for amount in cluster.usage[i].tolist()), i))
-        for twin, target in pack(state, (self._twins[i] for i in largest_first), self._first, targets):
+        for replacement, target in pack(
+            state, (self._replacements[i] for i in largest_first), self._first_fit, targets
+        ):
             if target < 0:
                 return None
-            moves.append(Bind(twin, target))
+            moves.append(Bind(replacement, target))
         self._state, self._targets, self._allowed = state, targets, dict(allowed)
-        self._took_in.update(move.node for move in moves if isinstance(move, Bind))
+        self._receivers.update(move.node for move in moves if isinstance(move, Bind))
         return moves
 
-    def _first(self, state: State, twin: int, nodes: Ints) -> int:
+    def _first_fit(self, state: State, replacement: int, nodes: Ints) -> int:
         """Choose the best-ranked node with enough capacity, even if the pod's profile does not check that."""
-        cluster, wanted = self._cluster, self._cluster.usage[twin][:, None]
+        cluster, demand = self._cluster, self._cluster.usage[replacement][:, None]
         free = cluster.allocatable - state.requested
-        roomy = ((wanted <= free) | (wanted == 0)).all(axis=0) & (state.pod_count < cluster.allowed_pods)
-        nodes = nodes[roomy[nodes]]
+        fits = ((demand <= free) | (demand == 0)).all(axis=0) & (state.pod_count < cluster.allowed_pods)
+        nodes = nodes[fits[nodes]]
         return int(nodes[self._rank[nodes].argmin()]) if len(nodes) else -1
 
     def _charged(self, pods: Sequence[int]) -> Mapping[int, int] | None:

@@ -19,13 +19,13 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation, write
-from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_ROOM, TIMEOUT, Answer, Answers
+from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_FIT, TIMEOUT, AllocationCache, AllocatorResult
 from ..dra.claims import ClaimSpec
 from ..dra.extended import IN_MEMORY, claim_for, mapped_resources, offered, requested
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem, extended_claim
-from ..dra.repeated_allocation import Repeats
-from ..dra.search import Manner
+from ..dra.repeated_allocation import RepeatedAllocation
+from ..dra.search import AllocatorOptions
 from ..index.shortfalls import Missing
 from .base import FilterPlugin, ScorePlugin, Verdicts, default_normalize
 
@@ -57,7 +57,7 @@ _ELSEWHERE: Final = 2
 
 
 _REASONS: Final = {
-    NO_ROOM: REASON_ALLOCATE,
+    NO_FIT: REASON_ALLOCATE,
     _ELSEWHERE: REASON_ELSEWHERE,
     TIMEOUT: REASON_TIMEOUT,
     FAULTY: REASON_FAULTY,
@@ -78,7 +78,7 @@ class _Pod:
         The resources that devices serve where a node does not offer them.
     stale : str
         The claim that an earlier attempt left for these; empty for none.
-    answers : list of (bool[N], Answers or None)
+    answers : list of (bool[N], AllocationCache or None)
         The nodes, grouped by which of these they offer themselves, with the allocator's results for each
         group; None if there is nothing to allocate.
     """
@@ -88,7 +88,7 @@ class _Pod:
     bound: list[tuple[str, Bools | None]]
     extended: tuple[str, ...]
     stale: str
-    answers: list[tuple[Bools, Answers | None]]
+    answers: list[tuple[Bools, AllocationCache | None]]
 
 
 @dataclass(slots=True, eq=False)
@@ -128,22 +128,22 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
         super().__init__(cluster, args)
         self._index = device_index(cluster)
-        if self._index is not None and any(self._index.asks(i) for i in cluster.pending):
+        if self._index is not None and any(self._index.requests_devices(i) for i in cluster.pending):
             _ = self._index.specs  # report a selector that does not compile before any output
-        self._answers: dict[tuple[int, ...], Answers] = {}
-        self._repeats: dict[Answers, Repeats] = {}
+        self._answers: dict[tuple[int, ...], AllocationCache] = {}
+        self._repeats: dict[AllocationCache, RepeatedAllocation] = {}
         self._everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
 
     # -- before the nodes --
 
     def is_settled(self, i: int) -> bool:
         """Whether the pod has no claims, and requests no resource that devices may serve."""
-        return self._index is None or not self._index.asks(i)
+        return self._index is None or not self._index.requests_devices(i)
 
     def pre_filter(self, state: "State", i: int) -> _Pod | Status | None:
         """Look at the pod's claims; skips a pod without any."""
         index = self._index
-        if index is None or state.claims is None or not index.asks(i):
+        if index is None or state.claims is None or not index.requests_devices(i):
             return None
         try:
             keys = [claim.key for claim in index.claims_of(i)]
@@ -162,7 +162,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             if allocation is None:
                 free.append(key)
             else:
-                bound.append((key, index.reach(allocation)))
+                bound.append((key, index.accessible_nodes(allocation)))
         stale = self._stale(state.claims, i, extended)
         answers = self._divide(index, i, [index.spec(key) for key in free], extended)
         return _Pod(i, tuple(free), bound, extended, stale, answers)
@@ -196,10 +196,10 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             if request.prioritized and not self.cluster.gates.enabled("DRAPrioritizedList"):
                 text = "has subrequests, but the DRAPrioritizedList feature is disabled"
                 return self._refuse(f"resource claim {key}, request {request.name}: {text}")
-            for want in request.wants:
-                if want.selection is None:
+            for alternative in request.alternatives:
+                if alternative.selection is None:
                     return self._refuse(
-                        f"request {want.result}: device class {want.device_class} does not exist"
+                        f"request {alternative.result}: device class {alternative.device_class} does not exist"
                     )
         return None
 
@@ -220,7 +220,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Filter the nodes that passed all other plugins; the allocator skips the rest."""
         assert state.claims is not None
         if data.stale:
-            return np.full(self.cluster.n_nodes, NO_ROOM, dtype=np.uint8)
+            return np.full(self.cluster.n_nodes, NO_FIT, dtype=np.uint8)
         verdicts = np.zeros(self.cluster.n_nodes, dtype=np.uint8)
         for _, reached in data.bound:
             if reached is not None:
@@ -252,7 +252,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             if answer.verdict != ERROR:
                 answer = self._answer(fork.pod, fork.state, fork.node, permitted=True)
             return (self._error(fork.pod, answer),)
-        if verdict == NO_ROOM and fork.pod.stale:
+        if verdict == NO_FIT and fork.pod.stale:
             return (REASON_STALE,)
         return (_REASONS[verdict],)
 
@@ -265,7 +265,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 )
                 for key in self._unreachable(fork.pod, fork.node)
             )
-        wanted = [*fork.pod.free, *fork.pod.extended] if verdict == NO_ROOM and not fork.pod.stale else []
+        wanted = [*fork.pod.free, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
         text = f"not enough free devices on this node for {', '.join(wanted)}"
         if not wanted:
             return ()
@@ -286,25 +286,25 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Return the allocated claims whose devices node n does not reach."""
         return [key for key, nodes in data.bound if nodes is not None and not nodes[n]]
 
-    def _answer(self, data: _Pod, state: "State", n: int, *, permitted: bool = False) -> Answer:
+    def _answer(self, data: _Pod, state: "State", n: int, *, permitted: bool = False) -> AllocatorResult:
         """Return the allocator's result for node n, or the result that its rules permit."""
         if data.stale:
-            return Answer(NO_ROOM)
+            return AllocatorResult(NO_FIT)
         assert state.claims is not None
         answers = next(answers for nodes, answers in data.answers if nodes[n])
         if answers is None:
-            return Answer(FITS)
-        return (answers.permitted if permitted else answers).at(state.claims, n)
+            return AllocatorResult(FITS)
+        return (answers.permitted if permitted else answers).on_node(state.claims, n)
 
-    def _error(self, data: _Pod, answer: Answer) -> str:
+    def _error(self, data: _Pod, answer: AllocatorResult) -> str:
         """Return the error for an allocator result."""
-        assert answer.refusal is not None
+        assert answer.error is not None
         keys = (*data.free, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
-        return answer.refusal.message(keys[answer.claim])
+        return answer.error.message(keys[answer.claim])
 
     def _divide(
         self, index: DeviceIndex, i: int, specs: Sequence[ClaimSpec], extended: Sequence[str]
-    ) -> list[tuple[Bools, Answers | None]]:
+    ) -> list[tuple[Bools, AllocationCache | None]]:
         """Find the allocator's results for each group of nodes that offer the same extended resources."""
         divided: list[tuple[Bools, tuple[str, ...]]] = [(self._everywhere, ())]
         for resource in extended:
@@ -315,7 +315,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 for part in ((nodes & own, missing), (nodes & ~own, (*missing, resource)))
             ]
         classes, pod = mapped_resources(self.cluster), self.cluster.pods[i].pod
-        found: list[tuple[Bools, Answers | None]] = []
+        found: list[tuple[Bools, AllocationCache | None]] = []
         for nodes, missing in divided:
             made = (
                 [index.specs.of(claim_for(pod, {name: classes[name] for name in missing}))] if missing else []
@@ -323,7 +323,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             found.append((nodes, self._answers_to(index, (*specs, *made))))
         return found
 
-    def _answers_to(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> Answers | None:
+    def _answers_to(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> AllocationCache | None:
         """Return the results for some claims, shared by all pods with equal requests."""
         if not specs:
             return None
@@ -332,18 +332,18 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if found is None:
             release = self.cluster.release
             loses = release.lost_counters and bool(index.inventory.counters.values)
-            manner = Manner(release.repeated_shares, loses)
-            found = self._answers[key] = Answers(index.inventory, specs, manner)
+            manner = AllocatorOptions(release.repeated_shares, loses)
+            found = self._answers[key] = AllocationCache(index.inventory, specs, manner)
         return found
 
-    def repeats(self, data: _Pod) -> Repeats | None:
+    def repeats(self, data: _Pod) -> RepeatedAllocation | None:
         """Return how many copies of the pod's claims find devices; None unless all its claims are free."""
         answers = data.answers[0][1]
         if data.bound or data.extended or answers is None or self._index is None:
             return None
         found = self._repeats.get(answers)
         if found is None:
-            found = self._repeats[answers] = Repeats(answers, self._index.inventory.pools_of_nodes)
+            found = self._repeats[answers] = RepeatedAllocation(answers, self._index.inventory.pools_of_nodes)
         return found
 
     # -- the nodes that passed --
@@ -372,7 +372,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return np.full(len(nodes), fixed, dtype=np.int64)
         found = [
             sum(
-                _claim_score(spec, [pick.want.result for pick in picks])
+                _claim_score(spec, [pick.alternative.result for pick in picks])
                 for spec, picks in zip(specs, self._answer(data, state, n).picks, strict=False)
             )
             for n in nodes.tolist()
@@ -434,6 +434,6 @@ def _claim_score(spec: ClaimSpec, allocated: Sequence[str]) -> int:
         MOST_ALTERNATIVES - place
         for request in spec.requests
         if request.prioritized
-        for place, want in enumerate(request.wants)
-        if want.result in allocated
+        for place, alternative in enumerate(request.alternatives)
+        if alternative.result in allocated
     )

@@ -47,7 +47,7 @@ def _half_devices(cluster: "Cluster") -> Iterator[str]:
         if not off or not profile.looks_at_devices:
             continue
         for i in cluster.pending:
-            if cluster.pods[i].scheduler == profile.scheduler_name and index.asks(i):
+            if cluster.pods[i].scheduler == profile.scheduler_name and index.requests_devices(i):
                 where = f"profile {profile.scheduler_name}: plugins.{spelled(off[0])}"
                 yield (
                     f"KubeSchedulerConfiguration: {where}: {names.DYNAMIC_RESOURCES} is off here but not "

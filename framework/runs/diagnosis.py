@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..cycle.budget_ledger import Ledger
+from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, run_post_filter, schedule_one
 from ..cycle.equivalent_pods import kind_of
 from ..cycle.runtime import framework_for
@@ -96,16 +96,16 @@ def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reas
     return found
 
 
-def _spent(cluster: "Cluster", state: "State") -> Ledger:
+def _spent(cluster: "Cluster", state: "State") -> PdbTracker:
     """Return the budgets after charging the pods that are gone; shared, and not to be charged further."""
     latest = _latest_ledger(cluster)
     if state.version not in latest:
         latest.clear()
-        ledger = latest[state.version] = Ledger(cluster)
+        pdb_tracker = latest[state.version] = PdbTracker(cluster)
         bound = _bound_pods(cluster)
         gone = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
-        ledger.pay(gone)
-        ledger.count(gone)
+        pdb_tracker.pay(gone)
+        pdb_tracker.count(gone)
     return latest[state.version]
 
 
@@ -150,7 +150,7 @@ def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_Moment, dict[i
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_ledger(cluster: "Cluster") -> dict[int, Ledger]:
+def _latest_ledger(cluster: "Cluster") -> dict[int, PdbTracker]:
     return {}
 
 

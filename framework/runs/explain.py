@@ -17,7 +17,7 @@ from ...models.kubernetes.queueing import UNQUEUED
 from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.budget_ledger import Ledger
+from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, complete, schedule_one
 from ..cycle.filter_result import STATUS_OUTSIDE, FilterResult
 from ..cycle.preemption import NOT_HELPFUL, dry_run
@@ -73,7 +73,7 @@ class _Moment:
 
     state: State
     cycle: Cycle
-    ledger: Ledger
+    ledger: PdbTracker
     message: str
     group: str = ""
     placement: str = ""
@@ -208,32 +208,32 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
 
 def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
     """Schedule the pods ahead of pod i in the queue, then try pod i."""
-    state, ledger = opening(cluster), Ledger(cluster)
+    state, pdb_tracker = opening(cluster), PdbTracker(cluster)
     for unit in () if alone else units(cluster, cluster.pending):
         if isinstance(unit, Group):
-            group = schedule_group(cluster, state, unit, ledger)
+            group = schedule_group(cluster, state, unit, pdb_tracker)
             if group is None:
                 continue
-            for member in group.members(state, ledger) if i in unit.pending else ():
+            for member in group.members(state, pdb_tracker) if i in unit.pending else ():
                 if member.cycle.pod == i:
-                    return _of_member(state, member, ledger)
-            group.happen(state, ledger)
+                    return _of_member(state, member, pdb_tracker)
+            group.happen(state, pdb_tracker)
         elif unit == i:
             break
         else:
-            apply(state, schedule_one(framework_for(cluster, unit), state, unit, ledger), ledger)
+            apply(state, schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker), pdb_tracker)
     framework = framework_for(cluster, i)
-    cycle = schedule_one(framework, state, i, ledger)
+    cycle = schedule_one(framework, state, i, pdb_tracker)
     complete(framework, state, cycle)
-    return _Moment(state, cycle, ledger, cycle.message(cluster.n_nodes))
+    return _Moment(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
 
 
-def _of_member(state: State, member: Member, ledger: Ledger) -> _Moment:
+def _of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Moment:
     """Evaluate a group's pod together with the members that were placed before it."""
     cycle = member.cycle
     if cycle.result is not None:
         state = cycle.result.state
-    return _Moment(state, cycle, ledger, member.message, member.group, member.placement)
+    return _Moment(state, cycle, pdb_tracker, member.message, member.group, member.placement)
 
 
 def _outcome(cluster: Cluster, moment: _Moment) -> dict[str, Any]:

@@ -18,7 +18,7 @@ import numpy as np
 
 from ...models.memory import collect_young, no_collection
 from ...models.progress import ProgressListener, unwatched
-from ..cycle.budget_ledger import Ledger
+from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.equivalent_pods import kind_of
 from ..cycle.preemption import WAITING
@@ -78,7 +78,7 @@ class _Run:
     def __init__(self, cluster: "Cluster", watch: ProgressListener) -> None:
         self._cluster = cluster
         self._watch = watch
-        self._ledger = Ledger(cluster)
+        self._ledger = PdbTracker(cluster)
         self._state = opening(cluster)
         self._waiting = list(cluster.pending)
         # A nomination of the input has no victims of its own.

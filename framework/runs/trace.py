@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.progress import ProgressListener, unwatched
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.budget_ledger import Ledger
+from ..cycle.budget_ledger import PdbTracker
 from ..cycle.cycle import Cycle, apply, complete, schedule_one
 from ..cycle.runtime import framework_for
 from ..definitions.arrays import Bools
@@ -43,21 +43,21 @@ def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, 
 
 def trace_cluster(cluster: Cluster, watch: ProgressListener = unwatched) -> dict[str, Any]:
     """Return the contract's document for one pass over a cluster."""
-    state, ledger = opening(cluster), Ledger(cluster)
+    state, pdb_tracker = opening(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []
     of_groups: list[dict[str, Any]] = []
     for unit in units(cluster, cluster.pending):
         watch("tracing: cycles", len(cycles), len(cluster.pending))
         if isinstance(unit, Group):
-            group = schedule_group(cluster, state, unit, ledger)
+            group = schedule_group(cluster, state, unit, pdb_tracker)
             if group is not None:
-                entry = group.document(state, ledger)
+                entry = group.document(state, pdb_tracker)
                 of_groups += [] if entry is None else [entry]
-                cycles += _members(cluster, state, group, ledger)
+                cycles += _members(cluster, state, group, pdb_tracker)
             continue
-        cycle = schedule_one(framework_for(cluster, unit), state, unit, ledger)
+        cycle = schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker)
         document = _document(cluster, state, cycle)
-        _clear(cluster, document, apply(state, cycle, ledger))
+        _clear(cluster, document, apply(state, cycle, pdb_tracker))
         cycles.append(document)
     if not (groups(cluster) or cluster.snapshot.pod_groups):
         return {"version": 1, "cycles": cycles}
@@ -77,10 +77,12 @@ def _clear(cluster: Cluster, document: dict[str, Any], cleared: Sequence[int]) -
         document["clearedNominations"] = [cluster.pods[j].key for j in cleared]
 
 
-def _members(cluster: Cluster, state: State, cycle: "GroupCycle", ledger: Ledger) -> list[dict[str, Any]]:
+def _members(
+    cluster: Cluster, state: State, cycle: "GroupCycle", pdb_tracker: PdbTracker
+) -> list[dict[str, Any]]:
     """Describe and apply the cycles of a group's members, each with its group and placement."""
     documents: dict[int, dict[str, Any]] = {}
-    for member in cycle.members(state, ledger):
+    for member in cycle.members(state, pdb_tracker):
         own = member.cycle
         document = {**_document(cluster, state, own), "podGroup": member.group}
         if own.outcome != "bound":
@@ -88,7 +90,7 @@ def _members(cluster: Cluster, state: State, cycle: "GroupCycle", ledger: Ledger
         if member.placement:
             document["placement"] = member.placement
         documents[own.pod] = document
-    for i, cleared in cycle.happen(state, ledger).items():
+    for i, cleared in cycle.happen(state, pdb_tracker).items():
         _clear(cluster, documents[i], cleared)
     return list(documents.values())
 

@@ -14,7 +14,7 @@ from .placement import Placement, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -46,7 +46,11 @@ class Attempt:
 
 
 def walk(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement, ledger: "Ledger"
+    variant: WorkloadCycleVariant,
+    state: "State",
+    info: PodGroupInfo,
+    placement: Placement,
+    pdb_tracker: "PdbTracker",
 ) -> Iterator[Cycle]:
     """Try the members one after another, and bind those that find a node in the placement.
 
@@ -67,7 +71,7 @@ def walk(
             return
         remaining -= 1
         if cycle.outcome == "bound":
-            apply(state, cycle, ledger)
+            apply(state, cycle, pdb_tracker)
             scheduled += 1
         elif i not in state.nominated:
             hopeless[cluster.pods[i].cls] = state.version, cycle
@@ -84,14 +88,18 @@ def _tried(
 
 
 def attempt(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement, ledger: "Ledger"
+    variant: WorkloadCycleVariant,
+    state: "State",
+    info: PodGroupInfo,
+    placement: Placement,
+    pdb_tracker: "PdbTracker",
 ) -> Attempt:
     """Try a group in a placement; the state is left as it was."""
     trial = state.copy()
     refused = assume(variant, trial, info, placement)
     if refused:
         return Attempt(placement, (), refused)
-    cycles = _with_devices(walk(variant, trial, info, placement, ledger), placement)
+    cycles = _with_devices(walk(variant, trial, info, placement, pdb_tracker), placement)
     for plugin in reversed(variant.states):
         plugin.revert_placement(trial, info, placement)
     if cycles and cycles[-1].error:

@@ -24,7 +24,7 @@ from .placement_cycle import feasible_attempts, generate
 from .variants import Candidate, WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..state.state import State
 
 
@@ -77,15 +77,17 @@ class TreeWalk:
     ----------
     variant : WorkloadCycleVariant
         Of the profile of the tree's pods.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets at this moment.
     gone : collection of int
         Members that were placed and evicted.
     """
 
-    def __init__(self, variant: WorkloadCycleVariant, ledger: "Ledger", gone: Collection[int] = ()) -> None:
+    def __init__(
+        self, variant: WorkloadCycleVariant, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
+    ) -> None:
         self._variant = variant
-        self._ledger = ledger
+        self._ledger = pdb_tracker
         self._gone = gone
 
     def attempt(self, state: "State", group: Group, within: Placement) -> Trial:

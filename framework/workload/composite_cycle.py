@@ -24,7 +24,7 @@ from .variant_selection import variant_of_trees
 from .variants import NOBODY
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -46,23 +46,23 @@ class TreeCycle(PlacedCycle):
         """Whether any group of the tree that was tried has a topology constraint."""
         return any(node.info.group.topology_keys for node in _nodes(self.trial))
 
-    def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         root = self.info.group
         assert isinstance(root, Composite)
         keys = {i: leaf.key for leaf in root.leaves() for i in leaf.pending}
         tried: set[int] = set()
         if self.trial is not None:
-            for member in _MemberOutcomes(self, ledger).below(state.copy(), self.trial, ""):
+            for member in _MemberOutcomes(self, pdb_tracker).below(state.copy(), self.trial, ""):
                 tried.add(member.cycle.pod)
                 yield member
         for i in self.info.pods:
             if i not in tried:
                 yield _member_outcome(self, Cycle(i), "", self.refusal, keys[i])
 
-    def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
+    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the tree's trace entry, with the groups that were tried, parents first."""
-        written = PlacedCycle.document(self, state, ledger)
+        written = PlacedCycle.document(self, state, pdb_tracker)
         if written is None:
             return None
         del written["podGroup"]
@@ -71,7 +71,7 @@ class TreeCycle(PlacedCycle):
 
 
 def schedule_tree(
-    cluster: "Cluster", state: "State", root: Composite, ledger: "Ledger", gone: Collection[int] = ()
+    cluster: "Cluster", state: "State", root: Composite, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
 ) -> TreeCycle | None:
     """Try to place a tree; changes nothing. Parameters and result as for `schedule_group`."""
     info = info_of(cluster, state, root, gone)
@@ -83,7 +83,7 @@ def schedule_tree(
     if not cluster.n_nodes:
         return TreeCycle(variant, info, NO_NODES, error=True)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
-    steps = TreeWalk(variant, ledger, gone)
+    steps = TreeWalk(variant, pdb_tracker, gone)
     trial = steps.attempt(state, root, everywhere)
     if trial.error:
         return TreeCycle(variant, info, trial.refusal, error=True, trial=trial)
@@ -100,7 +100,7 @@ def schedule_tree(
     def apart(j: int, assignment: Assignment) -> bool:
         return _is_apart(cluster, state, root, j, assignment)
 
-    room = make_room(variant, state, info, ledger, place, apart)
+    room = make_room(variant, state, info, pdb_tracker, place, apart)
     if isinstance(room, str):
         return TreeCycle(variant, info, f"{refusal}, {room}", error=False, trial=trial)
     return TreeCycle(variant, info, WAITING, error=False, preemption=room, trial=trial)
@@ -121,9 +121,9 @@ def _is_apart(cluster: "Cluster", state: "State", root: Composite, j: int, assig
 class _MemberOutcomes:
     """Walks through a trial again and reports each member's outcome."""
 
-    def __init__(self, cycle: TreeCycle, ledger: "Ledger") -> None:
+    def __init__(self, cycle: TreeCycle, pdb_tracker: "PdbTracker") -> None:
         self._cycle = cycle
-        self._ledger = ledger
+        self._ledger = pdb_tracker
 
     def below(self, state: "State", node: Trial, above: str) -> Iterator[Member]:
         """Report the members below a node and place them in `state`; `above` is its parents' refusal."""

@@ -20,13 +20,13 @@ from .v1_36.variant import V1_36
 from .variant_selection import variant_for
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 
 
 def schedule_group(
-    cluster: "Cluster", state: "State", group: Group, ledger: "Ledger", gone: Collection[int] = ()
+    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
 ) -> GroupCycle | None:
     """Try to place a group or a tree; changes nothing.
 
@@ -37,7 +37,7 @@ def schedule_group(
         With the nominations that count.
     group : Group
         One that is in the active queue; of a tree the root.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets at this moment.
     gone : collection of int
         Pods that were evicted in this round; they are not scheduled again.
@@ -48,7 +48,7 @@ def schedule_group(
         None if no member is left to be placed, or if too many left for the rest to be in the queue.
     """
     if isinstance(group, Composite):
-        return schedule_tree(cluster, state, group, ledger, gone)
+        return schedule_tree(cluster, state, group, pdb_tracker, gone)
     info = info_of(cluster, state, group, gone)
     if not info.pods or not info.enough_known:
         return None
@@ -56,5 +56,5 @@ def schedule_group(
     if group.waits is not None:
         return PlacedCycle(variant, info, group.waits, error=True)
     if isinstance(variant, V1_36):
-        return try_group(variant, state, info, ledger)
-    return place_group(variant, state, info, ledger)
+        return try_group(variant, state, info, pdb_tracker)
+    return place_group(variant, state, info, pdb_tracker)

@@ -66,7 +66,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         for allocations in answers:
             nodes = parent.nodes
             for allocation in allocations:
-                reach = index.reach(allocation)
+                reach = index.accessible_nodes(allocation)
                 nodes = nodes if reach is None else nodes & reach
             if nodes.any():
                 devices = (str(result.id) for allocation in allocations for result in allocation.results)

@@ -10,7 +10,7 @@ from .placement import PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..state.state import State
 
 
@@ -77,7 +77,7 @@ class GroupCycle(ABC):
         """Return the victims, most important first, each with the member that preempts it."""
 
     @abstractmethod
-    def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
         Each is given while its reasons can be read; `state` is that of the cycle, and is not changed.
@@ -92,9 +92,9 @@ class GroupCycle(ABC):
         """Return the cycles by which the outcome happens: members are bound, nominated or left alone."""
 
     @abstractmethod
-    def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
+    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the group's trace entry; None if the group had no cycle."""
 
-    def happen(self, state: "State", ledger: "Ledger") -> Mapping[int, Sequence[int]]:
+    def happen(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
         """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""
-        return {own.pod: apply(state, own, ledger) for own in self.outcomes()}
+        return {own.pod: apply(state, own, pdb_tracker) for own in self.outcomes()}

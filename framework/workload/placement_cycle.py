@@ -25,7 +25,7 @@ from .prefilter import Room
 from .variants import Candidate, Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..state.state import State
 
 WAITING = "pod group is waiting for preemption to complete"
@@ -56,14 +56,14 @@ class PlacedCycle(GroupCycle):
         for i, victims in self.preemption.serves.items() if self.preemption is not None else ():
             yield from ((j, i) for j in victims)
 
-    def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         tried = 0
         if self.attempt is not None:
             trial = state.copy()
             placement = self.attempt.placement
             if not assume(self.variant, trial, self.info, placement):
-                for own in walk(self.variant, trial, self.info, placement, ledger):
+                for own in walk(self.variant, trial, self.info, placement, pdb_tracker):
                     tried += 1
                     complete(framework_for(self.variant.cluster, own.pod), trial, own)
                     message = own.message(self.variant.cluster.n_nodes)
@@ -82,7 +82,7 @@ class PlacedCycle(GroupCycle):
             return [nominated_member(made, Cycle(i)) for i in made.assignment]
         return [Cycle(i) for i in self.info.pods]
 
-    def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
+    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Describe the placement of the members' cycles; the other placements' outcomes are not kept."""
         cluster, tried = self.variant.cluster, self.attempt
         if self.error and tried is None and self.info.group.waits is not None:
@@ -138,7 +138,7 @@ class PlacedCycle(GroupCycle):
 
 
 def place_group(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, ledger: "Ledger"
+    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
 ) -> PlacedCycle:
     """Try to place a group; changes nothing.
 
@@ -149,7 +149,7 @@ def place_group(
         With the nominations that count.
     info : PodGroupInfo
         At least one member is to be placed.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets at this moment.
     """
     if not variant.cluster.n_nodes:
@@ -158,10 +158,10 @@ def place_group(
     placements = generate(variant, state, info, everywhere)
     if isinstance(placements, Status):
         return PlacedCycle(variant, info, placements.message, error=placements.code is Code.ERROR)
-    found = feasible_attempts(variant, state, info, placements, ledger)
+    found = feasible_attempts(variant, state, info, placements, pdb_tracker)
     if not found:
-        first = attempt(variant, state, info, placements[0], ledger)
-        return _refused(variant, state, info, first, len(placements), ledger)
+        first = attempt(variant, state, info, placements[0], pdb_tracker)
+        return _refused(variant, state, info, first, len(placements), pdb_tracker)
     failed = next((tried for tried in found if tried.error), None)
     if failed is not None:
         return PlacedCycle(variant, info, failed.refusal, error=True, attempt=failed)
@@ -190,7 +190,7 @@ def feasible_attempts(
     state: "State",
     info: PodGroupInfo,
     placements: Sequence[Placement],
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
 ) -> list[Attempt]:
     """Return the attempts that hold and can win, by the placements' names; one alone after an error.
 
@@ -209,7 +209,7 @@ def feasible_attempts(
     for most, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
         if best is not None and (most, -k) < best:
             continue
-        tried = attempt(variant, state, info, placement, ledger)
+        tried = attempt(variant, state, info, placement, pdb_tracker)
         if tried.error:
             return [tried]
         if not tried.refusal:
@@ -227,7 +227,7 @@ def _refused(
     info: PodGroupInfo,
     first: Attempt,
     n_placements: int,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
 ) -> PlacedCycle:
     """Describe why no placement is feasible, and try preemption."""
     refusal = first.refusal
@@ -235,14 +235,14 @@ def _refused(
         refusal = f"0/{n_placements} placements are available, first placement status: {refusal}"
     if not variant.preempts:
         return PlacedCycle(variant, info, refusal, error=False, attempt=first)
-    made = preempt_for_group(variant, state, info, ledger)
+    made = preempt_for_group(variant, state, info, pdb_tracker)
     if isinstance(made, str):
         return PlacedCycle(variant, info, f"{refusal}, {made}", error=False, attempt=first)
     return PlacedCycle(variant, info, WAITING, error=False, attempt=first, preemption=made)
 
 
 def preempt_for_group(
-    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, ledger: "Ledger"
+    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
 ) -> GroupPreemption | str:
     """Find victims in the placement that is best once all possible victims are gone, or return why not."""
     everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
@@ -252,12 +252,12 @@ def preempt_for_group(
         found = (
             []
             if isinstance(placements, Status)
-            else feasible_attempts(variant, emptied, info, placements, ledger)
+            else feasible_attempts(variant, emptied, info, placements, pdb_tracker)
         )
         candidates = [Candidate(tried.placement, tried.assignment) for tried in found if not tried.error]
         return variant.choose(emptied, info, candidates).assignment if candidates else {}
 
-    return make_room(variant, state, info, ledger, place)
+    return make_room(variant, state, info, pdb_tracker, place)
 
 
 def nominated_member(made: GroupPreemption, own: Cycle) -> Cycle:

@@ -34,7 +34,7 @@ from .placement import Assignment, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..state.state import State
 
 NO_PLUGIN: Final = "default preemption plugin is not registered, workload aware preemption is disabled"
@@ -76,7 +76,7 @@ def make_room(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     place: Callable[["State"], Assignment],
     apart: Callable[[int, Assignment], bool] = _never_apart,
 ) -> GroupPreemption | str:
@@ -105,7 +105,7 @@ def make_room(
     every = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
     if not every:
         return f"pod group preemption: {NO_VICTIMS.message}"
-    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, ledger)
+    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, pdb_tracker)
     lower = [unit for unit in every if kept.isdisjoint(unit.pods)]
     trial = state.copy()
     leaving = [j for unit in lower for j in unit.pods]
@@ -118,14 +118,14 @@ def make_room(
         helpful = bool(kept) and bool(place(trial))
         why = guarded_by(cluster, kept) if helpful else NOT_HELPFUL
         return f"pod group preemption: {why.message}"
-    breaking = violating(cluster, state, leaving, priority, ledger)
-    reprieve = _Reprieve(variant, state, trial, assignment, ledger)
+    breaking = violating(cluster, state, leaving, priority, pdb_tracker)
+    reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
     gone: set[int] = set()
     for unit in sorted(lower, key=lambda unit: breaking.isdisjoint(unit.pods)):
         if any(apart(j, assignment) for j in unit.pods) or not reprieve.stay(unit.pods):
             gone.update(unit.pods)
     victims = tuple(j for j in leaving if j in gone)
-    if not ledger.within_limits(victims):
+    if not pdb_tracker.within_limits(victims):
         return f"pod group preemption: {LIMITED}"
     serves = _serves(state, assignment, victims)
     return GroupPreemption(assignment, victims, breaking & gone, serves)
@@ -140,10 +140,10 @@ class _Reprieve:
         state: "State",
         trial: "State",
         assignment: Mapping[int, int],
-        ledger: "Ledger",
+        pdb_tracker: "PdbTracker",
     ) -> None:
         self._cluster = variant.cluster
-        self._ledger = ledger
+        self._ledger = pdb_tracker
         self._state = state
         self._trial = trial
         self._members = assignment

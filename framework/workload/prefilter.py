@@ -54,7 +54,7 @@ def _least(spec: ClaimSpec) -> int:
 
 
 def _least_of(request: Request) -> int:
-    return min((0 if w.admin else 1 if w.all_devices else w.count for w in request.wants), default=0)
+    return min((0 if w.admin else 1 if w.all_devices else w.count for w in request.alternatives), default=0)
 
 
 def free_devices(cluster: "Cluster", state: "State") -> Ints | None:

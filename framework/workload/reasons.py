@@ -9,7 +9,7 @@ from .cycle import schedule_group
 from .outcome import GroupCycle, Member
 
 if TYPE_CHECKING:
-    from ..cycle.budget_ledger import Ledger
+    from ..cycle.budget_ledger import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -17,7 +17,9 @@ Reason = tuple[str, tuple[str, ...]]
 """The text of a pod's condition, and the plugins that rejected it."""
 
 
-def reasons_of_group(cluster: "Cluster", state: "State", group: Group, ledger: "Ledger") -> dict[int, Reason]:
+def reasons_of_group(
+    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker"
+) -> dict[int, Reason]:
     """Return the reason of each queued member that is on no node and would get none in a cycle of its group.
 
     Parameters
@@ -26,17 +28,17 @@ def reasons_of_group(cluster: "Cluster", state: "State", group: Group, ledger: "
         Nominations in the state count.
     group : Group
         One with a cycle of its own, or one that waits.
-    ledger : Ledger
+    pdb_tracker : PdbTracker
         The budgets at this moment.
     """
     if not group.enqueued:
         return {i: (group.waits or "", (names.GANG_SCHEDULING,)) for i in group.pending}
-    cycle = schedule_group(cluster, state, group, ledger)
+    cycle = schedule_group(cluster, state, group, pdb_tracker)
     if cycle is None:
         return {}
     return {
         member.cycle.pod: _reason(cluster, cycle, member)
-        for member in cycle.members(state, ledger)
+        for member in cycle.members(state, pdb_tracker)
         if member.cycle.outcome != "bound"
     }
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import Ledger
+from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import apply, find_node, schedule_one
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
@@ -92,7 +92,7 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
         return ()
     recreated = with_replacements(replace(before.snapshot, limits=EvictionLimits()), keys)
     cluster = build_cluster(recreated.snapshot, like=before)
-    state, ledger = State.initial(cluster), Ledger(cluster)
+    state, ledger = State.initial(cluster), PdbTracker(cluster)
     apply_moves(cluster, state, moves_of(cluster, plan), chosen_devices(cluster, plan))
     queue = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
     for pod in sorted(queue, key=lambda i: -cluster.pods[i].priority):

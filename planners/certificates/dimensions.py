@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...framework.definitions.arrays import Ints
-    from ...framework.dra.claims import Want
+    from ...framework.dra.claims import Alternative
     from ...framework.dra.devices import Device
     from ...framework.dra.state import ClaimState
     from ...framework.index.cluster import Cluster
@@ -44,7 +44,7 @@ class DeviceSelection(NamedTuple):
     """Devices with their nodes, and the pods with a request whose alternatives select no other device."""
 
     devices: list[tuple[int, Device]]
-    requests: list[tuple[int, list[Want]]]
+    requests: list[tuple[int, list[Alternative]]]
 
 
 def dimensions(cluster: Cluster) -> list[Dimension]:
@@ -110,7 +110,9 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
             yield Dimension(f"volumes:{driver}", free, amount)
 
 
-def _requests(cluster: Cluster, index: DeviceIndex, claims: ClaimState) -> Iterator[tuple[int, list[Want]]]:
+def _requests(
+    cluster: Cluster, index: DeviceIndex, claims: ClaimState
+) -> Iterator[tuple[int, list[Alternative]]]:
     """Yield the alternatives of each request for a number of devices, in claims that one pod alone uses."""
     users = defaultdict(list)
     for i in cluster.pending:
@@ -126,8 +128,10 @@ def _requests(cluster: Cluster, index: DeviceIndex, claims: ClaimState) -> Itera
             and cluster.profile(pod).filters(names.DYNAMIC_RESOURCES)
         ):
             for request in index.spec(key).requests:
-                if request.wants and not any(want.all_devices or want.admin for want in request.wants):
-                    yield pod, list(request.wants)
+                if request.alternatives and not any(
+                    want.all_devices or want.admin for want in request.alternatives
+                ):
+                    yield pod, list(request.alternatives)
 
 
 def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelection]:
@@ -135,7 +139,7 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
     index, claims = device_index(cluster), state.claims
     if index is None or claims is None:
         return
-    by_selection: dict[tuple[int, ...], list[tuple[int, list[Want]]]] = defaultdict(list)
+    by_selection: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
     for pod, wants in _requests(cluster, index, claims):
         by_selection[tuple(id(want.selection) for want in wants)].append((pod, wants))
     selected = {
@@ -187,7 +191,10 @@ def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, De
 
 
 def _shares(
-    cluster: Cluster, label: str, devices: list[tuple[int, Device]], requests: list[tuple[int, list[Want]]]
+    cluster: Cluster,
+    label: str,
+    devices: list[tuple[int, Device]],
+    requests: list[tuple[int, list[Alternative]]],
 ) -> Iterator[Dimension]:
     """Yield each capacity that all the devices have. Current allocations are ignored."""
     kinds = {device.stock: device for _, device in devices}
@@ -200,6 +207,6 @@ def _shares(
             free[node] += math.ceil(have[device.stock][name].value)
         for pod, wants in requests:
             amount[pod] += min(
-                w.count * int((w.taken(d) or {}).get(name, 0)) for w in wants for d in kinds.values()
+                w.count * int((w.consumption(d) or {}).get(name, 0)) for w in wants for d in kinds.values()
             )
         yield Dimension(f"{label}:{name}", free, amount)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import Ledger
+from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import placed_weight
@@ -163,7 +163,7 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
     unplaced = [pods for pods in classes.values() if not any(cluster.pods[i].key in placed for i in pods)]
     upper = sum(map(len, classes.values()))
     lower = upper - sum(map(len, unplaced))
-    state, ledger = State.initial(cluster), Ledger(cluster)
+    state, ledger = State.initial(cluster), PdbTracker(cluster)
 
     def has_node(i: int) -> bool:
         return schedule_one(framework_for(cluster, i), state, i, ledger).outcome != "unschedulable"

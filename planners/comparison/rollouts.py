@@ -14,7 +14,7 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from ...framework.build import build_cluster
-from ...framework.cycle.budget_ledger import Ledger
+from ...framework.cycle.budget_ledger import PdbTracker
 from ...framework.cycle.cycle import apply, schedule_one
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.state import State
@@ -148,7 +148,7 @@ class _Player:
         self.created: dict[str, None] = {}
         self.deleted: dict[str, None] = {}
         self._cluster = cluster = build_cluster(self._factory.result())
-        self._state, self._ledger = State.initial(cluster), Ledger(cluster)
+        self._state, self._ledger = State.initial(cluster), PdbTracker(cluster)
         self._queue = [i for i in cluster.pending if cluster.pods[i].key not in self.objects]
         self._failures: dict[str, str] = {}
         self._schedule()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...encoders.moves import leavers_of
+from ...encoders.moves import movable_by_class
 from ...framework.rules.spread import SpreadConstraint
 from ...models import tiers
 from ...solver.arrays.costs import Costs, move_costs
@@ -338,7 +338,7 @@ class PricedModel:
         if (mobility := problem.mobility) is None:
             return
         admitted = {cls.index for cls in self._admitted}
-        for index, victims in leavers_of(problem).items():
+        for index, victims in movable_by_class(problem).items():
             yield {index: -1, **{offset + v.index: 1 for v in victims}}, 0
             if index in admitted:
                 waiting = problem.classes[index].size - sum(v.size for v in victims)

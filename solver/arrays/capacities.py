@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...encoders.device_problem import DeviceProblem
     from ...encoders.problem import PodClass, Problem
     from ...framework.definitions.arrays import Ints
-    from ...framework.dra.claims import Want
+    from ...framework.dra.claims import Alternative
 
 
 @dataclass(frozen=True)
@@ -126,11 +126,11 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
         yield _Dimension(free, [demand[c.index] for c in problem.classes], [0] * len(problem.victims))
 
 
-def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequence[Want]], bool]:
+def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequence[Alternative]], bool]:
     """Return the alternatives of each private request for a number of devices, and whether that is all."""
     keys = devices.private.get(cls.pod, ())
-    requests = [request.wants for key in keys for request in devices.spec(key).requests]
-    wants: list[Sequence[Want]] = [
+    requests = [request.alternatives for key in keys for request in devices.spec(key).requests]
+    wants: list[Sequence[Alternative]] = [
         each
         for each in requests
         if each and not any(w.selection is None or w.all_devices or w.admin for w in each)
@@ -143,7 +143,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
     """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects."""
     selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
     wanted: dict[frozenset[tuple[int, int]], Counter[int]] = {}
-    uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.wide}
+    uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in checked(problem.asking(names.DYNAMIC_RESOURCES, problem.classes)):
         wants, complete = device_requests(devices, cls)
         if not complete:

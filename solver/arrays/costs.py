@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ...encoders.eviction import breakable
+from ...encoders.eviction import violable_budgets
 from ...encoders.quota_rows import quota_rows
 from ...framework.planning.measures.weights import weights_of
 from ...models import tiers
@@ -105,7 +105,7 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         absence.append(() if v.free or level is None else ((position[tiers.evicted(level, v.priority)], 1),))
     violation: dict[int, Cost] = {}
     budgets = []
-    for budget, victims in checked(breakable(problem)):
+    for budget, victims in checked(violable_budgets(problem)):
         for v in victims:
             if (level := levels[v.priority, v.guard]) is not None:
                 violation[offset + v.index] = ((position[tiers.violations(level)], 1),)

@@ -101,4 +101,4 @@ def _has_alternatives(problem: Problem, pod: int) -> bool:
     if (devices := problem.devices) is None:
         return False
     specs = map(devices.spec, devices.private.get(pod, ()))
-    return any(len(request.wants) > 1 for spec in specs for request in spec.requests)
+    return any(len(request.alternatives) > 1 for spec in specs for request in spec.requests)

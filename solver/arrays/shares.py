@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ...encoders.device_problem import DeviceKind, DeviceProblem
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Ints
-    from ...framework.dra.claims import Want
+    from ...framework.dra.claims import Alternative
     from ...framework.dra.devices import Device
 
 # A pod's cards are the bits of one integer, and amounts must be exact as floats.
@@ -55,7 +55,7 @@ class Shares:
     release: Ints
     size: Ints
     count: Ints
-    requests: Mapping[int, Want]
+    requests: Mapping[int, Alternative]
 
     def allocation(
         self, problem: Problem, cls: int, pod: int, node: int, cards: int
@@ -64,7 +64,7 @@ class Shares:
         assert problem.devices is not None
         request, [claim] = self.requests[cls], problem.devices.private[pod]
         devices = [device for bit, device in enumerate(self.cards[node]) if cards >> bit & 1]
-        picks = [Pick(request, device, request.taken(device)) for device in devices]
+        picks = [Pick(request, device, request.consumption(device)) for device in devices]
         return {claim: write(claim, picks, problem.cluster.node_names[node])}
 
     def cards_of(self, node: int, allocation: Allocation) -> int:
@@ -107,21 +107,21 @@ def no_shares(problem: Problem, width: int = 0) -> Shares:
 
 def _is_card(kind: DeviceKind) -> bool:
     device = kind.device
-    local = kind.shared and kind.holder is None and not kind.wide
+    local = kind.shared and kind.holder is None and not kind.is_multi_node
     return local and not device.counters and len(device.spec.capacity) == 1
 
 
 def _cards(devices: DeviceProblem) -> dict[int, list[Device]]:
     cards: dict[int, list[Device]] = {}
     for kind in filter(_is_card, devices.kinds):
-        if kind.reach is not None and kind.reach.any():
-            cards.setdefault(int(kind.reach.argmax()), []).append(kind.device)
+        if kind.accessible_nodes is not None and kind.accessible_nodes.any():
+            cards.setdefault(int(kind.accessible_nodes.argmax()), []).append(kind.device)
     return {node: on_node for node, on_node in cards.items() if len(on_node) <= _MAX_CARDS}
 
 
 def _requests(
     problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]]
-) -> Iterator[tuple[int, tuple[Want, Fraction]]]:
+) -> Iterator[tuple[int, tuple[Alternative, Fraction]]]:
     """Yield each supported class with its request and the size of its share."""
     sizes: dict[tuple[Hashable, int], Fraction | None] = {}
     uncounted = capacities_of(problem).uncounted
@@ -139,12 +139,14 @@ def _requests(
             yield cls.index, (request, size)
 
 
-def _share_size(devices: DeviceProblem, request: Want, node: int, cards: list[Device]) -> Fraction | None:
+def _share_size(
+    devices: DeviceProblem, request: Alternative, node: int, cards: list[Device]
+) -> Fraction | None:
     """Return what a request takes of any card of a node; None if that varies, or it has other devices."""
     usable = [device for _, some in devices.options(request, node) for device in some]
     if {device.number for device in usable} != {device.number for device in cards}:
         return None
-    amounts = {amount for device in usable for amount in (request.taken(device) or {}).values()}
+    amounts = {amount for device in usable for amount in (request.consumption(device) or {}).values()}
     return amounts.pop() if len(amounts) == 1 else None
 
 
@@ -168,7 +170,7 @@ def _occupancy(
             node, bit = position.get(devices.index.inventory.identify(result.id), (-1, -1))
             holders = [i for i in consumers if pods[i].initial_node == node >= 0]
             if holders and not result.admin:
-                amount = sum((amount for _, amount in result.taken), Fraction(0))
+                amount = sum((amount for _, amount in result.consumed), Fraction(0))
                 free[node, bit] -= amount
                 if all(i in victim_of for i in holders):
                     slot = victim_of[min(holders)], bit

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ...encoders.device_problem import DeviceProblem
-    from ...encoders.devices.assignment import Choice, Taken
+    from ...encoders.devices.assignment import ClaimAssignment, DeviceCount
     from ...encoders.devices.variables import DeviceVariables
     from ...encoders.problem import Problem
     from ...framework.dra.devices import Device
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ChoiceSolution:
-    """The counts of one choice: pods by (value, request, rank), devices in the order of `Choice.taken`."""
+    """The counts of one choice: pods by (value, request, rank), devices in the order of `ClaimAssignment.taken`."""
 
-    choice: Choice
+    choice: ClaimAssignment
     pods: Mapping[tuple[Any, int, int], int]
-    taken: tuple[tuple[Taken, int], ...]
+    taken: tuple[tuple[DeviceCount, int], ...]
 
 
 @dataclass(frozen=True)
@@ -53,9 +53,9 @@ def read_devices(
 ) -> DeviceSolution:
     """Read device choices with the evaluator `value`, skipping (class, node) pairs without pods."""
 
-    def read(choice: Choice) -> ChoiceSolution:
+    def read(choice: ClaimAssignment) -> ChoiceSolution:
         pods = {key: value(terms) for key, terms in choice.alternatives.items()}
-        taken = tuple((t, n) for t in choice.taken if (n := value(t.count)))
+        taken = tuple((t, n) for t in choice.device_counts if (n := value(t.count)))
         return ChoiceSolution(choice, {key: n for key, n in pods.items() if n}, taken)
 
     def holds(literal: cp_model.IntVar) -> bool:
@@ -72,7 +72,7 @@ def read_devices(
             key: read(choice) for (key, _), (choice, literal) in variables.common.items() if holds(literal)
         },
         released=frozenset(key for key, literal in variables.released.items() if holds(literal)),
-        values=tuple(value(Terms().add(variable, 1)) for variable in variables.deciding()),
+        values=tuple(value(Terms().add(variable, 1)) for variable in variables.decision_variables()),
     )
 
 
@@ -136,9 +136,11 @@ class _Stock:
         self.node = solution.choice.node
         self.devices: dict[_Key, deque[Pick]] = {}
 
-    def add(self, taken: Taken, device: Device) -> None:
+    def add(self, taken: DeviceCount, device: Device) -> None:
         """Add a device."""
-        pick = Pick(taken.want, device, taken.want.taken(device) if device.shared else None)
+        pick = Pick(
+            taken.alternative, device, taken.alternative.consumption(device) if device.shared else None
+        )
         self.devices.setdefault((taken.value, taken.request, taken.rank), deque()).append(pick)
 
     def has(self, device: Device) -> bool:
@@ -148,7 +150,9 @@ class _Stock:
     def gives(self, device: Device) -> bool:
         """Whether the claim takes the device from others."""
         return any(
-            pick.device is device and not pick.want.admin for picks in self.devices.values() for pick in picks
+            pick.device is device and not pick.alternative.admin
+            for picks in self.devices.values()
+            for pick in picks
         )
 
     def serve(self) -> Iterator[list[Pick]]:
@@ -170,7 +174,7 @@ class _Stock:
         key = next(k for k, n in left.items() if k[0] == value and k[1] == r and n > 0)
         left[key] -= 1
         picks = self.devices[key]
-        want = picks[0].want
+        want = picks[0].alternative
         number = len(picks) // (left[key] + 1) if want.all_devices else want.count
         apart = left[key] + 1 if any(pick.device.shared for pick in picks) else 1
         found = [picks[k * apart] for k in range(number)]
@@ -191,11 +195,11 @@ class _DevicePool:
         stocks = [_Stock(solution) for solution in solutions]
         for stock in stocks:
             for taken, number in stock.solution.taken:
-                if not taken.want.admin:
+                if not taken.alternative.admin:
                     self._take(stock, taken, number)
         return stocks
 
-    def _take(self, stock: _Stock, taken: Taken, number: int) -> None:
+    def _take(self, stock: _Stock, taken: DeviceCount, number: int) -> None:
         free = [d for d in self._of(taken, stock.node) if taken.kind.shared or d.number not in self._given]
         for k in range(number):
             device = free[0] if taken.kind.shared else free[k]
@@ -206,7 +210,7 @@ class _DevicePool:
         """Choose devices for `adminAccess`: none twice, none of later claims, unallocated ones first."""
         for k, stock in enumerate(stocks):
             for taken, number in stock.solution.taken:
-                if not taken.want.admin:
+                if not taken.alternative.admin:
                     continue
                 for _ in range(number):
                     apart = [
@@ -217,6 +221,8 @@ class _DevicePool:
                     ]
                     stock.add(taken, min(apart, key=lambda d: (d.number in self._given, d.number)))
 
-    def _of(self, taken: Taken, node: int) -> list[Device]:
+    def _of(self, taken: DeviceCount, node: int) -> list[Device]:
         """Return a kind's devices on the node that match the request."""
-        return [d for d in self._devices.matching(taken.want, node) if self._devices.kind(d) is taken.kind]
+        return [
+            d for d in self._devices.matching(taken.alternative, node) if self._devices.kind(d) is taken.kind
+        ]

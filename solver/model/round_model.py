@@ -162,7 +162,7 @@ class RoundModel:
             yield self.context.evictions[v], solution.leaving.get(v, 0)
         devices = device_variables(self.context)
         if component.choosing and devices is not None and solution.devices is not None:
-            yield from zip(devices.deciding(), solution.devices.values, strict=True)
+            yield from zip(devices.decision_variables(), solution.devices.values, strict=True)
 
     def _outside(self, variable: cp_model.IntVar, value: int, *, fewer: bool) -> list[cp_model.IntVar]:
         """Return literals of which one must hold for the variable to exceed a value, or fall below it."""

@@ -91,7 +91,7 @@ class Sequencer:
         found = self._search(moves, assignment, whole, base, self._limit // 10, deadline)
         if found.verdict is Verdict.FOUND:
             return OrderResult(found.moves)
-        if problem.devices is not None and not problem.devices.apart:
+        if problem.devices is not None and not problem.devices.distinct_devices:
             return OrderResult(None, partial=partial)
         return self._none(found.verdict, whole, assignment, partial)
 
@@ -131,7 +131,7 @@ class Sequencer:
         """Return a component as the conflict if it has no order, and other devices would not help."""
         devices = self._problem.devices
         if verdict is Verdict.LIMIT_REACHED or (
-            devices is not None and component.choosing and devices.blurred
+            devices is not None and component.choosing and devices.ignores_identity
         ):
             return OrderResult(None, partial=partial)
         return OrderResult(None, component, self._relaxing(component, assignment), partial)

@@ -3,7 +3,7 @@
 import pytest
 from support.paths import ROOT
 
-from kubestow.framework.dra.search import MOST_STEPS
+from kubestow.framework.dra.search import MAX_STEPS
 from kubestow.framework.plugins import dynamic_resources
 from kubestow.models.kubernetes.features import KNOWN_GATES
 
@@ -26,5 +26,5 @@ def test_texts_are_those_of_the_code():
         dynamic_resources.REASON_TIMEOUT,
     )
     assert all(f"`{text}`" in TEXT for text in said)
-    assert f"{MOST_STEPS:,}" in TEXT
+    assert f"{MAX_STEPS:,}" in TEXT
     assert f"{dynamic_resources.MOST_CONSUMERS} pods" in TEXT

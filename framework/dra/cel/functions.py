@@ -141,8 +141,8 @@ def _lists() -> list[Function]:
 def _pattern(text: str) -> Any:
     try:
         return re2.compile(text, _QUIETLY)
-    except re2.error as wrong:
-        raise ValueError(f"Illegal regex: {wrong.args[0].decode()}") from None
+    except re2.error as error:
+        raise ValueError(f"Illegal regex: {error.args[0].decode()}") from None
 
 
 def _find(text: str, pattern: str) -> str:
@@ -150,18 +150,18 @@ def _find(text: str, pattern: str) -> str:
     return match.group() if match else ""
 
 
-def _find_all(text: str, pattern: str, most: int = -1) -> list[str]:
+def _find_all(text: str, pattern: str, max_matches: int = -1) -> list[str]:
     """Return the matches, except an empty one directly after another (Go's Regexp.FindAllString)."""
-    found: list[str] = []
+    matches: list[str] = []
     last = -1
     for match in _pattern(pattern).finditer(text):
-        if len(found) == most:
+        if len(matches) == max_matches:
             break
         start, end = match.span()
         if start < end or start != last:
-            found.append(match.group())
+            matches.append(match.group())
         last = end
-    return found
+    return matches
 
 
 def _regex() -> list[Function]:

@@ -131,8 +131,8 @@ def _as_written(environment: Any, expression: str, otherwise: Exception) -> Exce
     """Return the complaint about an expression before it was rewritten, so that its columns are right."""
     try:
         environment.compile(expression)
-    except RuntimeError as wrong:
-        return wrong
+    except RuntimeError as error:
+        return error
     return otherwise
 
 
@@ -156,8 +156,8 @@ class Program:
         environment = _environment()
         try:
             self._run: _Expression = environment.compile(rewrite(expression))
-        except RuntimeError as wrong:
-            raise CompileError(_compile_text(_as_written(environment, expression, wrong))) from None
+        except RuntimeError as error:
+            raise CompileError(_compile_text(_as_written(environment, expression, error))) from None
         result = self._run.return_type().name()
         if result not in ("BOOL", "DYN"):
             raise CompileError(f"must evaluate to bool or the unknown type, not {result.lower()}")
@@ -172,8 +172,8 @@ class Program:
         """
         try:
             result = self._run.eval(data=device)
-        except RuntimeError as wrong:  # fatal errors are raised; errors of an operation are returned
-            raise EvaluationError(_runtime_text(str(wrong))) from None
+        except RuntimeError as error:  # fatal errors are raised; errors of an operation are returned
+            raise EvaluationError(_runtime_text(str(error))) from None
         kind = result.type().name()
         if kind == "BOOL":
             return bool(result.value())

@@ -43,13 +43,13 @@ def _rewrite(tokens: Sequence[str]) -> list[str]:
     out: list[str] = []
     k = 0
     while k < len(tokens):
-        taken, replaced = _at(tokens, k)
+        n_consumed, replaced = _rewrite_at(tokens, k)
         out += replaced
-        k += taken
+        k += n_consumed
     return out
 
 
-def _at(tokens: Sequence[str], k: int) -> tuple[int, list[str]]:
+def _rewrite_at(tokens: Sequence[str], k: int) -> tuple[int, list[str]]:
     """Rewrite the expression at token k; return the number of tokens consumed and their replacement."""
     if tokens[k] == "has" and _is_presence_test(tokens[k + 1 : k + 8]):
         return tokens.index(")", k) + 1 - k, ["true"]
@@ -71,8 +71,8 @@ def _at(tokens: Sequence[str], k: int) -> tuple[int, list[str]]:
 
 
 def _safe(base: list[str], domain: list[str], *, optional: bool) -> list[str]:
-    found = [*base, "[", "?", *domain, "]", ".", "orValue", "(", "{", "}", ")"]
-    return ["optional", ".", "of", "(", *found, ")"] if optional else found
+    lookup = [*base, "[", "?", *domain, "]", ".", "orValue", "(", "{", "}", ")"]
+    return ["optional", ".", "of", "(", *lookup, ")"] if optional else lookup
 
 
 def _device_field(tokens: Sequence[str], k: int) -> str:
@@ -94,11 +94,11 @@ def _is_presence_test(tokens: Sequence[str]) -> bool:
 def _closing(tokens: Sequence[str], k: int) -> int:
     """Return the place of the bracket that closes the one at k; the end if none does."""
     open_brackets: list[str] = []
-    for at in range(k, len(tokens)):
-        if tokens[at] in _OPENING:
-            open_brackets.append(_OPENING[tokens[at]])
-        elif open_brackets and tokens[at] == open_brackets[-1]:
+    for position in range(k, len(tokens)):
+        if tokens[position] in _OPENING:
+            open_brackets.append(_OPENING[tokens[position]])
+        elif open_brackets and tokens[position] == open_brackets[-1]:
             open_brackets.pop()
             if not open_brackets:
-                return at
+                return position
     return len(tokens)

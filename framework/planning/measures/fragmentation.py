@@ -25,11 +25,11 @@ def fragmentation(cluster: Cluster, state: State) -> dict[str, float]:
     if not alive:
         return {}
     free = np.maximum(cluster.allocatable - state.requested, 0).astype(np.float64)
-    wanted, counts = np.unique(
+    requests, counts = np.unique(
         np.array([cluster.usage[i] for i in alive], dtype=np.float64), axis=0, return_counts=True
     )
     unusable = np.zeros(len(cluster.resources))
-    for request, count in zip(wanted, counts, strict=True):
+    for request, count in zip(requests, counts, strict=True):
         lacks = ((request[:, None] > free) & (request[:, None] > 0)).any(axis=0)
         unusable += count * free[:, lacks].sum(axis=1)
     total = free.sum(axis=1) * len(alive)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ...state.state import State
 
 
-NO_END: Final = 2**31
+UNLIMITED_PODS: Final = 2**31
 """More pods than any count can require."""
 
 
@@ -40,8 +40,8 @@ def desired_count_shortfall(cluster: Cluster, end: State, placed: Mapping[int, i
             continue
         nodes = domain_nodes(cluster, group, placed[new[0]])
         on_nodes = sum(end.node_of[i] >= 0 for i in group.members)
-        room = int(room_for(cluster, end, group.pending[0])[nodes].sum())
-        total += max(0, group.desired_count - int(on_nodes) - room)
+        places = int(spare_places(cluster, end, group.pending[0])[nodes].sum())
+        total += max(0, group.desired_count - int(on_nodes) - places)
     return total
 
 
@@ -54,8 +54,8 @@ def preferred_topology_excess(cluster: Cluster, end: State, placed: Mapping[int,
     for group, _ in gaining(cluster, placed):
         for key in group.preferred_keys:
             ids = cluster.domains(key).ids
-            taken = {int(ids[n]) for i in group.members if (n := end.node_of[i]) >= 0}
-            total += len(taken) - 1
+            occupied = {int(ids[n]) for i in group.members if (n := end.node_of[i]) >= 0}
+            total += len(occupied) - 1
     return total
 
 
@@ -76,14 +76,14 @@ def domain_nodes(cluster: Cluster, group: Group, node: int) -> Bools:
     return mask
 
 
-def room_for(cluster: Cluster, state: State, i: int) -> Ints:
+def spare_places(cluster: Cluster, state: State, i: int) -> Ints:
     """Return how many more pods like pod i fit on each node; int64[N]."""
-    wanted = wanted_room(cluster, i)
-    room = np.maximum(cluster.allowed_pods - state.pod_count, 0)
-    if wanted is None:
-        room = np.full(cluster.n_nodes, NO_END, dtype=np.int64)
-    for r, asked in enumerate(wanted or ()):
-        if asked > 0:
+    demand = wanted_room(cluster, i)
+    places = np.maximum(cluster.allowed_pods - state.pod_count, 0)
+    if demand is None:
+        places = np.full(cluster.n_nodes, UNLIMITED_PODS, dtype=np.int64)
+    for r, request in enumerate(demand or ()):
+        if request > 0:
             free = np.maximum(cluster.allocatable[r] - state.requested[r], 0)
-            room = np.minimum(room, free // asked).astype(np.int64)
-    return np.where(framework_for(cluster, i).static_mask(i), room, 0).astype(np.int64)
+            places = np.minimum(places, free // request).astype(np.int64)
+    return np.where(framework_for(cluster, i).static_mask(i), places, 0).astype(np.int64)

@@ -53,20 +53,20 @@ def faults_of_groups(
     victims : collection of int
         Running pods that have left.
     """
-    gone = frozenset(victims)
+    evicted = frozenset(victims)
     for group, new in _gaining(cluster, placed):
-        yield from _faults(cluster, group, new, placed, gone)
-    for group in partly_evicted(cluster, gone):
-        left = next(cluster.pods[i].key for i in group.unit if i in gone)
-        stays = next(cluster.pods[i].key for i in group.unit if i not in gone)
-        yield f"{title(group)} must be evicted as a whole: {left} is evicted but {stays} is not"
+        yield from _faults(cluster, group, new, placed, evicted)
+    for group in partly_evicted(cluster, evicted):
+        evicted_pod = next(cluster.pods[i].key for i in group.unit if i in evicted)
+        remaining_pod = next(cluster.pods[i].key for i in group.unit if i not in evicted)
+        yield f"{title(group)} must be evicted as a whole: {evicted_pod} is evicted but {remaining_pod} is not"
 
 
 def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
     """Return the groups that gain members against a rule; arguments as for `faults_of_groups`."""
-    gone = frozenset(victims)
+    evicted = frozenset(victims)
     gaining = _gaining(cluster, placed)
-    return [g for g, new in gaining if any(True for _ in _faults(cluster, g, new, placed, gone))]
+    return [g for g, new in gaining if any(True for _ in _faults(cluster, g, new, placed, evicted))]
 
 
 def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
@@ -80,8 +80,8 @@ def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Gr
 
 def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
     """Return the groups that must be evicted as a whole but lose only some members."""
-    gone = frozenset(victims)
-    return [unit for unit in units(cluster) if 0 < len(gone.intersection(unit.unit)) < len(unit.unit)]
+    evicted = frozenset(victims)
+    return [unit for unit in units(cluster) if 0 < len(evicted.intersection(unit.unit)) < len(unit.unit)]
 
 
 def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
@@ -94,28 +94,30 @@ def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
     if group is None:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     members = sum(state.node_of[j] >= 0 for j in group.members)
-    whole = evicted_with(cluster, group)
-    evicted = whole is not None and any(state.node_of[j] < 0 or state.terminating[j] for j in whole.unit)
+    atomic_group = evicted_with(cluster, group)
+    evicted = atomic_group is not None and any(
+        state.node_of[j] < 0 or state.terminating[j] for j in atomic_group.unit
+    )
     if group.waits is not None or members + 1 < group.quorum or evicted:
         return np.zeros(cluster.n_nodes, dtype=np.bool_)
     return nodes_in_domains(cluster, state, group) & nodes_above(cluster, state, group)
 
 
 def _faults(
-    cluster: "Cluster", group: Group, new: list[int], placed: Mapping[int, int], gone: frozenset[int]
+    cluster: "Cluster", group: Group, new: list[int], placed: Mapping[int, int], evicted: frozenset[int]
 ) -> Iterator[str]:
     if isinstance(group, Composite):
-        yield from faults_of_composite(cluster, group, placed, gone)
+        yield from faults_of_composite(cluster, group, placed, evicted)
         return
     if group.waits is not None:
         yield f"{cluster.pods[new[0]].key} is placed, but pod group {group.key} is blocked: {group.waits}"
-    whole = evicted_with(cluster, group)
-    if whole is not None and not gone.isdisjoint(whole.unit):
-        yield f"{cluster.pods[new[0]].key} is placed, and its {title(whole)} is evicted"
-    where = standing(cluster, group, placed, gone)
-    if len(where) < group.quorum:
-        yield f"gang {group.key} has only {len(where)} of {group.quorum} members"
-    yield from faults_of_domains(cluster, group, where)
+    atomic_group = evicted_with(cluster, group)
+    if atomic_group is not None and not evicted.isdisjoint(atomic_group.unit):
+        yield f"{cluster.pods[new[0]].key} is placed, and its {title(atomic_group)} is evicted"
+    member_nodes = standing(cluster, group, placed, evicted)
+    if len(member_nodes) < group.quorum:
+        yield f"gang {group.key} has only {len(member_nodes)} of {group.quorum} members"
+    yield from faults_of_domains(cluster, group, member_nodes)
 
 
 def placements_of(
@@ -131,13 +133,13 @@ def placements_of(
     victims : collection of int
         Running pods that have left.
     """
-    gone = frozenset(victims)
-    found: list[DomainOfGroup] = []
+    evicted = frozenset(victims)
+    placements: list[DomainOfGroup] = []
     for group, new in _gaining(cluster, placed):
-        if not group.topology_keys or any(True for _ in _faults(cluster, group, new, placed, gone)):
+        if not group.topology_keys or any(True for _ in _faults(cluster, group, new, placed, evicted)):
             continue
         for key in group.topology_keys:
             domains = cluster.domains(key)
             domain = domains.values[domains.ids[placed[new[0]]]]
-            found.append(DomainOfGroup(group, key, domain, len(new)))
-    return tuple(found)
+            placements.append(DomainOfGroup(group, key, domain, len(new)))
+    return tuple(placements)

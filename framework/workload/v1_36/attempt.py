@@ -18,7 +18,7 @@ from ...definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..placement import Placement, PodGroupInfo
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import Ledger
+    from ...cycle.budget_ledger import PdbTracker
     from ...state.state import State
     from .variant import V1_36
 
@@ -126,7 +126,7 @@ def walk(
     trial: "State",
     info: PodGroupInfo,
     placement: Placement,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     *,
     post: bool,
 ) -> Iterator[Tried]:
@@ -141,12 +141,12 @@ def walk(
         With the members in flight; changed.
     info : PodGroupInfo
     placement : Placement
-    ledger : Ledger
+    pdb_tracker : PdbTracker
     post : bool
         Whether PostFilter runs.
     """
     cluster = variant.cluster
-    standing, ledger = len(info.scheduled), ledger.trial()
+    standing, pdb_tracker = len(info.scheduled), pdb_tracker.trial()
     failed: dict[int, tuple[int, int, Cycle]] = {}
     for i in info.pods:
         cls, moment = cluster.pods[i].cls, (trial.version, trial.nominations_version)
@@ -154,7 +154,7 @@ def walk(
         if known is not None and known[:2] == moment and i not in trial.nominated:
             cycle = replace(known[2], pod=i)
         else:
-            cycle = _find(variant, trial, info, placement, ledger, i, post=post)
+            cycle = _find(variant, trial, info, placement, pdb_tracker, i, post=post)
         if cycle.error or cycle.node < 0:
             yield Tried(cycle, None)
             if cycle.error:
@@ -163,7 +163,7 @@ def walk(
                 failed[cls] = (*moment, cycle)
             continue
         standing += 1
-        ledger.count(cycle.victims)
+        pdb_tracker.count(cycle.victims)
         yield Tried(cycle, Permit.SUCCESS if standing >= info.group.quorum else Permit.WAIT)
         for j in cleared_by(trial, cycle):
             trial.withdraw(j)
@@ -175,7 +175,7 @@ def _find(
     trial: "State",
     info: PodGroupInfo,
     placement: Placement,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     i: int,
     *,
     post: bool,
@@ -184,7 +184,7 @@ def _find(
     framework = framework_for(variant.cluster, i)
     cycle = find_node(framework, trial, i, placement.nodes)
     if post and cycle.outcome != "bound" and not cycle.error:
-        run_post_filter(framework, trial, cycle, ledger, ineligible=variant.ineligible(info))
+        run_post_filter(framework, trial, cycle, pdb_tracker, ineligible=variant.ineligible(info))
         if cycle.outcome == "nominated":
             cycle.allocations = framework.reserve(trial, i, cycle.node)
     return cycle
@@ -213,12 +213,12 @@ def attempt(
     trial: "State",
     info: PodGroupInfo,
     placement: Placement,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     *,
     post: bool,
 ) -> Attempt:
     """Run the algorithm in a placement, then restore the pods' placements."""
-    tried = tuple(walk(variant, trial, info, placement, ledger, post=post))
+    tried = tuple(walk(variant, trial, info, placement, pdb_tracker, post=post))
     for member in reversed(tried):
         if member.permit is not None:
             trial.take_back(member.cycle.pod)
@@ -237,7 +237,7 @@ def takes_group(
     trial: "State",
     info: PodGroupInfo,
     placement: Placement,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     *,
     steady: bool,
 ) -> bool:
@@ -250,7 +250,7 @@ def takes_group(
     permitted = False
     missing = info.group.quorum - len(info.scheduled)
     left = len(info.pods)
-    for member in walk(variant, trial, info, placement, ledger, post=False):
+    for member in walk(variant, trial, info, placement, pdb_tracker, post=False):
         left -= 1
         if member.cycle.error:
             permitted = False

@@ -21,12 +21,12 @@ from .outcome import Result, TriedCycle
 from .preemption import make_room
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import Ledger
+    from ...cycle.budget_ledger import PdbTracker
     from ...state.state import State
     from .variant import V1_36
 
 
-def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Ledger") -> TriedCycle:
+def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker") -> TriedCycle:
     """Try to place a group of which at least one member is to be placed; changes nothing."""
     placements = _generate(variant, state, info)
     if isinstance(placements, Status):
@@ -34,7 +34,7 @@ def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
             return TriedCycle(
                 variant=variant, info=info, refusal=placements.message, error=True, result=Result.ERROR
             )
-        return _make_room(variant, state, info, ledger, placements.message, (), None)
+        return _make_room(variant, state, info, pdb_tracker, placements.message, (), None)
     trial = take_off(state, info)
     # A member that may preempt depends on more than capacity, and a single placement is tried member by
     # member anyway.
@@ -43,7 +43,7 @@ def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
     answers: list[Answer] = []
     for placement in placements:
         answer = _count(alike, trial, info, placement) or attempt(
-            variant, trial, info, placement, ledger, post=True
+            variant, trial, info, placement, pdb_tracker, post=True
         )
         answers.append(answer)
         if isinstance(answer, Attempt) and answer.verdict is Verdict.ERROR:
@@ -63,10 +63,10 @@ def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
         best = feasible[candidates.index(variant.choose(state, info, candidates))]
     chosen = best
     if not isinstance(chosen, Attempt):
-        chosen = attempt(variant, trial, info, best.placement, ledger, post=True)
+        chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post=True)
     if not feasible:
         text = unavailable(variant, len(placements))
-        return _make_room(variant, state, info, ledger, text, tuple(answers), chosen)
+        return _make_room(variant, state, info, pdb_tracker, text, tuple(answers), chosen)
     waits = chosen.verdict is Verdict.WAITING
     result, text = (Result.WAITING, WAITING) if waits else (Result.SCHEDULED, "")
     return TriedCycle(
@@ -104,13 +104,13 @@ def _make_room(
     variant: "V1_36",
     state: "State",
     info: PodGroupInfo,
-    ledger: "Ledger",
+    pdb_tracker: "PdbTracker",
     text: str,
     answers: tuple[Answer, ...],
     chosen: Attempt | None,
 ) -> TriedCycle:
     """Search for victims for the group as a whole, if that is enabled."""
-    room = make_room(variant, state, info, ledger) if variant.preempts_as_one else None
+    room = make_room(variant, state, info, pdb_tracker) if variant.preempts_as_one else None
     result = Result.UNSCHEDULABLE
     if room is not None and room.code is Code.SUCCESS:
         result = Result.WAITING

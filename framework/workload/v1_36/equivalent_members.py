@@ -13,7 +13,7 @@ from ...definitions.arrays import Bools, Ints
 from ...dra.extended import requested
 from ...dra.index import device_index
 from ...dra.pod_claims import ClaimProblem
-from ...dra.repeated_allocation import Repeats
+from ...dra.repeated_allocation import RepeatedAllocation
 from ...index.affinity import PodTerms
 from ...index.caches import Dependency, cached
 from ...index.signature import signature
@@ -38,14 +38,14 @@ class _Room(NamedTuple):
     ----------
     members : int64[N]
         How many members each node takes, up to all, by everything but devices.
-    devices : Repeats or None
+    devices : RepeatedAllocation or None
         How many find devices there; None if they need none.
     unsure : bool[N] or None
         Nodes for which that is unknown, because other pods are nominated to them; None if there are none.
     """
 
     members: Ints
-    devices: Repeats | None = None
+    devices: RepeatedAllocation | None = None
     unsure: Bools | None = None
 
 
@@ -123,7 +123,7 @@ class Alike:
         cycle = framework.pre_filter(state, i)
         if cycle.rejected is not None:
             return None
-        devices: Repeats | None = None
+        devices: RepeatedAllocation | None = None
         passed = np.ones(len(members), dtype=np.bool_)
         if cycle.outside is not None:
             passed &= ~cycle.outside

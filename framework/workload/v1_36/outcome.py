@@ -21,7 +21,7 @@ from .preemption import Room
 from .variant import V1_36
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import Ledger
+    from ...cycle.budget_ledger import PdbTracker
     from ...cycle.filter_result import FilterResult
     from ...state.state import State
 
@@ -78,10 +78,10 @@ class TriedCycle(GroupCycle):
 
     # -- the members --
 
-    def members(self, state: "State", ledger: "Ledger") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         done = 0
-        for tried, message in self._seen(self.chosen, state, ledger):
+        for tried, message in self._seen(self.chosen, state, pdb_tracker):
             done += 1
             final, of_group = self._final(tried)
             yield self.told(final, of_group or message, of_group=bool(of_group))
@@ -94,7 +94,9 @@ class TriedCycle(GroupCycle):
         tried = [self._final(member)[0] for member in self._tried]
         return [*tried, *(self._untried(i) for i in self.info.pods[len(tried) :])]
 
-    def _seen(self, answer: Answer | None, state: "State", ledger: "Ledger") -> Iterator[tuple[Tried, str]]:
+    def _seen(
+        self, answer: Answer | None, state: "State", pdb_tracker: "PdbTracker"
+    ) -> Iterator[tuple[Tried, str]]:
         """Walk through a placement again, reading each member's message while its reasons still hold.
 
         Members with the same rejection share their filter result and message.
@@ -103,7 +105,7 @@ class TriedCycle(GroupCycle):
             return
         messages: dict[FilterResult, str] = {}
         cluster, trial = self.variant.cluster, take_off(state, self.info)
-        for tried in walk(self.variant, trial, self.info, answer.placement, ledger, post=True):
+        for tried in walk(self.variant, trial, self.info, answer.placement, pdb_tracker, post=True):
             complete(framework_for(cluster, tried.cycle.pod), trial, tried.cycle)
             result, refused = tried.cycle.result, tried.cycle.node < 0
             if result is None or not refused:
@@ -135,7 +137,7 @@ class TriedCycle(GroupCycle):
         error = self.refusal if self.error else ""
         return Cycle(i, error=error, keeps_nomination=not self.error)
 
-    def happen(self, state: "State", ledger: "Ledger") -> Mapping[int, Sequence[int]]:
+    def happen(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
         """Let the outcome happen: victims terminate even where the group is not placed after all.
 
         A member that loses its nomination to another one ends without any: the loss is written last.
@@ -150,7 +152,7 @@ class TriedCycle(GroupCycle):
         fresh = dict.fromkeys(j for j, _ in self.departures() if not state.terminating[j])
         for j in fresh:
             state.mark(j)
-        ledger.pay(j for j in fresh if state.cluster.pods[j].guard is not None)
+        pdb_tracker.pay(j for j in fresh if state.cluster.pods[j].guard is not None)
         for own in self.outcomes():
             if own.outcome == "bound":
                 state.withdraw(own.pod)
@@ -167,7 +169,7 @@ class TriedCycle(GroupCycle):
 
     # -- the group's entry in a trace --
 
-    def document(self, state: "State", ledger: "Ledger") -> dict[str, Any] | None:
+    def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Describe every placement that was tried, with the members' nodes in it."""
         cluster = self.variant.cluster
         placed = self.result is Result.SCHEDULED or (self.result is Result.WAITING and self.room is None)
@@ -175,7 +177,7 @@ class TriedCycle(GroupCycle):
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,
             "pods": [cluster.pods[i].key for i in self.info.pods],
-            "placements": self._placements(state, ledger) if by_placement else [],
+            "placements": self._placements(state, pdb_tracker) if by_placement else [],
             "placement": self.placement if placed and by_placement else None,
             "result": self.result.value,
         }
@@ -190,7 +192,7 @@ class TriedCycle(GroupCycle):
             }
         return {**document, "victims": [cluster.pods[j].key for j in self._victims]}
 
-    def _placements(self, state: "State", ledger: "Ledger") -> list[dict[str, Any]]:
+    def _placements(self, state: "State", pdb_tracker: "PdbTracker") -> list[dict[str, Any]]:
         cluster, names = self.variant.cluster, self.variant.cluster.node_names
         found: list[dict[str, Any]] = []
         for answer in self.answers:
@@ -201,7 +203,7 @@ class TriedCycle(GroupCycle):
                 "status": answer.verdict.value,
                 "members": [
                     _member(cluster.pods[tried.cycle.pod].key, names, tried, message)
-                    for tried, message in self._seen(answer, state, ledger)
+                    for tried, message in self._seen(answer, state, pdb_tracker)
                 ],
             }
             if not answer.feasible:

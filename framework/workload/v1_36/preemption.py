@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...cycle.group_victims import Unit
+from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import LIMITED, NEVER, NO_EVICTIONS, QUEUED, guarded_by
 from ...cycle.reprieve_order import protected
 from ...definitions import names
@@ -29,7 +29,7 @@ from .equivalent_members import Alike
 from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, unavailable
 
 if TYPE_CHECKING:
-    from ...cycle.budget_ledger import Ledger
+    from ...cycle.budget_ledger import PdbTracker
     from ...index.cluster import Cluster
     from ...state.state import State
     from .variant import V1_36
@@ -37,14 +37,14 @@ if TYPE_CHECKING:
 _NONE: Final = ()
 
 
-def units_of(cluster: "Cluster", state: "State") -> Iterator[Unit]:
+def units_of(cluster: "Cluster", state: "State") -> Iterator[VictimUnit]:
     """Return the units of all pods on nodes, in the order in which their first pods are in the input.
 
     A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
     in the order in which they are found: by node, then by arrival.
     """
     whole: dict[int, list[int]] = {}
-    found: list[Unit] = []
+    found: list[VictimUnit] = []
     for n in range(cluster.n_nodes):
         for j in state.pods_on(n):
             group = group_of(cluster, j)
@@ -59,25 +59,25 @@ def units_of(cluster: "Cluster", state: "State") -> Iterator[Unit]:
     yield from sorted(found, key=lambda unit: min(unit.pods))
 
 
-def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> Unit:
-    return Unit(tuple(pods), priority, grouped=group is not None, start=cluster.pods[pods[0]].start)
+def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
+    return VictimUnit(tuple(pods), priority, grouped=group is not None, start=cluster.pods[pods[0]].start)
 
 
-def breaking(units: Sequence[Unit], ledger: "Ledger") -> frozenset[int]:
+def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozenset[int]:
     """Return the places of the units whose eviction would break a budget, were all evicted in this order.
 
     A pod stops at the first exhausted budget, and a unit at its first such pod. Later pods are charged to no
     budget.
     """
-    left = list(ledger.allowed)
+    left = list(pdb_tracker.allowed)
     return frozenset(
-        place for place, unit in enumerate(units) if any(_breaks(ledger, left, j) for j in unit.pods)
+        place for place, unit in enumerate(units) if any(_breaks(pdb_tracker, left, j) for j in unit.pods)
     )
 
 
-def _breaks(ledger: "Ledger", left: list[int], j: int) -> bool:
+def _breaks(pdb_tracker: "PdbTracker", left: list[int], j: int) -> bool:
     """Charge pod j to its budgets (`left`, modified); return whether one of them is exhausted."""
-    for b in ledger.charges(j):
+    for b in pdb_tracker.charges(j):
         if left[b] <= 0:
             return True
         left[b] -= 1
@@ -106,7 +106,7 @@ class Room:
     victims: tuple[int, ...] = _NONE
 
 
-def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Ledger") -> Room:
+def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker") -> Room:
     """Search for victims whose eviction lets the group fit, without changing the state."""
     cluster, pods = variant.cluster, variant.cluster.pods
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
@@ -123,41 +123,41 @@ def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, ledger: "Led
     every = sorted((u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank)
     if not every:
         return Room(Code.UNRESOLVABLE, NO_VICTIMS)
-    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, ledger)
+    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, pdb_tracker)
     lower = [unit for unit in every if kept.isdisjoint(unit.pods)]
     trial = take_off(state, info)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
     for unit in lower:
         for j in unit.pods:
             trial.remove(j, devices=False)
-    first = attempt(variant, trial, info, everywhere, ledger, post=False)
+    first = attempt(variant, trial, info, everywhere, pdb_tracker, post=False)
     if not first.feasible:
         if first.error:
             return Room(Code.ERROR, first.error, 1)
         for j in (j for unit in every if unit not in lower for j in unit.pods):
             trial.remove(j, devices=False)
-        if kept and attempt(variant, trial, info, everywhere, ledger, post=False).feasible:
+        if kept and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:
             return Room(Code.UNSCHEDULABLE, guarded_by(cluster, kept).message, 2)
         return Room(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
-    broken = breaking(lower, ledger)
+    broken = breaking(lower, pdb_tracker)
     steady, alike = is_steady(variant, trial, info), Alike.of(variant, trial, info)
     gone: set[int] = set()
     for place in sorted(range(len(lower)), key=lambda place: (place not in broken, place)):
         _put_back(state, trial, lower[place])
         fits = None if alike is None else alike.fit(trial)
         if fits is None:
-            fits = takes_group(variant, trial, info, everywhere, ledger, steady=steady)
+            fits = takes_group(variant, trial, info, everywhere, pdb_tracker, steady=steady)
         if not fits:
             for j in lower[place].pods:
                 trial.remove(j, devices=False)
             gone.add(place)
     victims = tuple(j for place in sorted(gone) for j in lower[place].pods)
-    if not ledger.within_limits(victims):
+    if not pdb_tracker.within_limits(victims):
         return Room(Code.UNSCHEDULABLE, LIMITED, 1 + len(lower))
     return Room(Code.SUCCESS, "", 1 + len(lower), victims)
 
 
-def _put_back(state: "State", trial: "State", unit: Unit) -> None:
+def _put_back(state: "State", trial: "State", unit: VictimUnit) -> None:
     for j in unit.pods:
         trial.place(j, int(state.node_of[j]))
         if state.terminating[j]:

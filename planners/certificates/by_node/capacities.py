@@ -76,7 +76,11 @@ def _shares(
             (
                 pod,
                 min(want.count for want in wants),
-                min(Fraction((want.taken(d) or {}).get(name, 0)) for want in wants for d in kinds.values()),
+                min(
+                    Fraction((want.consumption(d) or {}).get(name, 0))
+                    for want in wants
+                    for d in kinds.values()
+                ),
             )
             for pod, wants in selection.requests
         ]
@@ -88,7 +92,7 @@ def _shares(
             for pod in sorted(consumers, key=lambda pod: (evictable[pod], pod))[:1]:
                 for result in allocation.results:
                     if (slot := (cluster.pods[pod].initial_node, result.id)) in usable and not result.admin:
-                        size = dict(result.taken).get(name, Fraction(0))
+                        size = dict(result.consumed).get(name, Fraction(0))
                         held += [(pod, size)] if evictable[pod] else []
                         usable[slot] -= 0 if evictable[pod] else size
         largest = max(usable.values())

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....encoders.eviction import breakable
+from ....encoders.eviction import violable_budgets
 from ....framework.planning.measures.weights import weights_of
 from ....models.certificate import NODE_RELAXATION, Case, Certificate
 from .ceilings import constraint_name
@@ -42,7 +42,7 @@ class PriceNames:
     def __init__(self, model: ArrayModel, program: Program, verifier: NodeVerifier) -> None:
         self._model, self._program, self._verifier = model, program, verifier
         self._cluster = model.problem.cluster
-        self._budgets = [budget.key for budget, _ in breakable(model.problem)]
+        self._budgets = [budget.key for budget, _ in violable_budgets(model.problem)]
         self._ceilings = {ceiling.name for ceiling in verifier.ceilings}
         self._variable_of = {
             pod: variable

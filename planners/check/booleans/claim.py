@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ....framework.dra.capacity import taken
+from ....framework.dra.capacity import consumption
 from ....framework.dra.checker_capacity import can_give
 from .model import MOST_CHOICES, TooLarge
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ....framework.dra.capacity import Amounts
-    from ....framework.dra.checker_view import Id, Served, ServedDevices, Want
+    from ....framework.dra.checker_view import AnyRequest, Id, PublishedDevice, ServedDevices
     from ....models.kubernetes import resource_api as api
     from .model import Booleans, Linear
 
@@ -38,7 +38,7 @@ class Choice:
     """
 
     parent: str
-    want: Want
+    want: AnyRequest
     most: int
     amounts: dict[Id, Amounts] = field(default_factory=dict)
 
@@ -126,7 +126,7 @@ class Claim:
             reaching = [home for n, home in self.home.items() if id_ in self._reached[n]]
             made.model.add(times <= most * sum(reaching))
 
-    def _may_serve(self, choice: Choice, served: Served) -> bool:
+    def _may_serve(self, choice: Choice, served: PublishedDevice) -> bool:
         devices, want = self._devices, choice.want
         if not (devices.matches(want, served) and devices.tolerated(want, served) and can_give(want, served)):
             return False
@@ -134,7 +134,7 @@ class Claim:
             return False
         if devices.shared(served.device):
             asked = want.capacity.requests if want.capacity is not None else {}
-            amounts = taken(served.device, served.driver, asked)
+            amounts = consumption(served.device, served.driver, asked)
             if amounts is None:
                 return False
             choice.amounts[served.id] = amounts
@@ -196,7 +196,7 @@ class Claim:
         for alike in having.values():
             model.add(sum(alike) <= 1)
 
-    def _values(self, constraint: api.DeviceConstraint, served: Served) -> set[Any]:
+    def _values(self, constraint: api.DeviceConstraint, served: PublishedDevice) -> set[Any]:
         """Return the values of a device that a constraint compares; none if it lacks the attribute."""
         name = constraint.match_attribute or constraint.distinct_attribute or ""
         domain, _, short = name.partition("/")

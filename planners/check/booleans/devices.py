@@ -11,7 +11,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ....framework.dra.capacity import capacities
-from ....framework.dra.checker_view import Reach, ServedDevices
+from ....framework.dra.checker_view import NodeAccess, ServedDevices
 from ....framework.dra.extended import claim_for, requested, served_resources
 from ....framework.dra.index import device_index
 from ....framework.dra.pod_claims import ClaimProblem, extended_claim
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ....framework.dra.allocation import Result
-    from ....framework.dra.checker_view import Id, Served
+    from ....framework.dra.allocation import DeviceResult
+    from ....framework.dra.checker_view import Id, PublishedDevice
     from ....framework.dra.index import DeviceIndex
     from ....framework.dra.state import ClaimState
     from ....models.kubernetes import resource_api as api
@@ -49,9 +49,9 @@ class _Devices:
         snapshot = made.cluster.snapshot
         self._made, self._index, self._claims = made, index, claims
         self._devices = ServedDevices(snapshot)
-        self._reach = Reach({node.name: node for node in snapshot.nodes})
+        self._reach = NodeAccess({node.name: node for node in snapshot.nodes})
         self._freed = {key: self._freed_of(key) for key in claims.allocations}
-        self._served: dict[Id, Served] = {}
+        self._served: dict[Id, PublishedDevice] = {}
         for node in snapshot.nodes:
             self._served.update(self._devices.reached(node))
 
@@ -110,9 +110,9 @@ class _Devices:
     def _is_refused(self, key: str) -> bool:
         """Whether a claim is rejected outright, for a missing class or a disabled gate."""
         spec = self._index.spec(key)
-        wants = (want for request in spec.requests for want in request.wants)
-        return spec.constraint_fault is not None or any(
-            want.fault is not None or want.selection is None for want in wants
+        wants = (want for request in spec.requests for want in request.alternatives)
+        return spec.constraint_error is not None or any(
+            want.error is not None or want.selection is None for want in wants
         )
 
     def _reached_as_allocated(self, key: str) -> frozenset[int]:
@@ -120,7 +120,7 @@ class _Devices:
         allocation = self._claims.allocations.get(key)
         if allocation is None:
             return frozenset()
-        reach = self._index.reach(allocation)
+        reach = self._index.accessible_nodes(allocation)
         return frozenset(n for n in range(self._made.cluster.n_nodes) if reach is None or reach[n])
 
     def _reached_by_all(self, claim: Claim, pods: list[int]) -> None:
@@ -158,7 +158,7 @@ class _Devices:
 
     # -- devices --
 
-    def _holders(self, id_: Id, *, shares: bool) -> Iterator[tuple[str, Result]]:
+    def _holders(self, id_: Id, *, shares: bool) -> Iterator[tuple[str, DeviceResult]]:
         """Yield the claims that hold a device in the input, exclusively or in shares."""
         for key, allocation in self._claims.allocations.items():
             for result in allocation.results:
@@ -177,7 +177,7 @@ class _Devices:
             for key, _ in self._holders(id_, shares=False):
                 model.add(sum(taking) <= self._freed[key])
 
-    def _shares(self, served: Served, having: list[tuple[Claim, str]]) -> None:
+    def _shares(self, served: PublishedDevice, having: list[tuple[Claim, str]]) -> None:
         """Hold the shares of a device to its capacities."""
         made, id_ = self._made, served.id
         taking = [
@@ -190,7 +190,7 @@ class _Devices:
                 made.model.add(times <= choice.most * self._freed[key])
         held = list(self._holders(id_, shares=True))
         for name, capacity in capacities(served.device, served.driver).items():
-            taken = [(dict(result.taken).get(name), key) for key, result in held]
+            taken = [(dict(result.consumed).get(name), key) for key, result in held]
             kept = [(amount, 1 - self._freed[key]) for amount, key in taken if amount]
             terms: list[tuple[Fraction | int, Linear]] = [*kept]
             terms += [(choice.amounts[id_][name], times) for times, choice in taking]

@@ -69,7 +69,9 @@ def _allocation(cluster: Cluster, claim: Claim, n: int, found: cp_model.CpSolver
     index = device_index(cluster)
     assert index is not None
     newest = {tuple(id_): device for id_, device in newest_devices(index).items()}
-    wants = {want.result: want for request in index.specs.of(claim.asked).requests for want in request.wants}
+    wants = {
+        want.result: want for request in index.specs.of(claim.asked).requests for want in request.alternatives
+    }
     picks = [
         Pick(wants[name], newest[id_], claim.choices[name].amounts.get(id_))
         for name in claim.choices

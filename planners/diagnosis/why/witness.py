@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ....framework.cycle.budget_ledger import Ledger
+from ....framework.cycle.budget_ledger import PdbTracker
 from ....framework.cycle.cycle import schedule_one
 from ....framework.cycle.preemption import dry_run
 from ....framework.cycle.runtime import framework_for
@@ -143,7 +143,7 @@ class _Trial:
     def in_turn(self, unit: Sequence[int], inside: Bools, *, evicting: bool) -> Iterator[Outcome]:
         """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
         cluster, state = self._cluster, self._initial.copy()
-        ledger, gone, bindings = Ledger(cluster), list[int](), list[tuple[int, int]]()
+        ledger, gone, bindings = PdbTracker(cluster), list[int](), list[tuple[int, int]]()
         bound = set[int]()
         failed = set[tuple[int, int]]()
         for i in unit:
@@ -170,7 +170,9 @@ class _Trial:
         if bindings and (plan := self.with_steps(gone, bindings)):
             yield plan
 
-    def _evicting(self, state: State, i: int, inside: Bools, ledger: Ledger) -> tuple[int, tuple[int, ...]]:
+    def _evicting(
+        self, state: State, i: int, inside: Bools, ledger: PdbTracker
+    ) -> tuple[int, tuple[int, ...]]:
         """Return a node for a pod and its victims there; -1 if there is none."""
         framework = framework_for(self._cluster, i)
         if inside.all():

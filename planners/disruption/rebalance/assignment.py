@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ....encoders.moves import leavers_of, waiting
+from ....encoders.moves import movable_by_class, n_pending
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -41,7 +41,7 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
     """
     counts = Counter(solution.counts)
     leaving = Counter(solution.leaving)
-    for index, victims in leavers_of(problem).items() if cancel else ():
+    for index, victims in movable_by_class(problem).items() if cancel else ():
         for v in victims:
             both = min(leaving[v.index], counts[index, v.node])
             leaving[v.index] -= both
@@ -58,7 +58,7 @@ def balanced(
     by_class: dict[int, list[tuple[int, int]]] = defaultdict(list)
     for place in sorted(places):
         by_class[place[0]].append(place)
-    for index, victims in leavers_of(problem).items():
+    for index, victims in movable_by_class(problem).items():
         before = len(evicted)
         for v in victims:
             pods = [pod for pod in v.pods if pod in gone]
@@ -68,7 +68,7 @@ def balanced(
         surplus = sum(places[place] for place in by_class[index]) - (len(evicted) - before)
         if surplus < 0:
             return None
-        surplus -= waiting(problem, problem.classes[index])
+        surplus -= n_pending(problem, problem.classes[index])
         for place in by_class[index]:
             dropped = min(max(surplus, 0), places[place])
             places[place], surplus = places[place] - dropped, surplus - dropped
@@ -79,6 +79,6 @@ def overlaps(problem: Problem, solution: Solution) -> bool:
     """Whether a pod leaves a node that receives a pod of its class."""
     return any(
         solution.leaving.get(v.index, 0) and solution.counts.get((index, v.node), 0)
-        for index, victims in leavers_of(problem).items()
+        for index, victims in movable_by_class(problem).items()
         for v in victims
     )

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER, Deadline
 from ....solver.model.component import Component
@@ -140,7 +140,7 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     """
     used = {index for index, _ in solution.counts} | {
         index
-        for index, victims in leavers_of(problem).items()
+        for index, victims in movable_by_class(problem).items()
         if any(solution.leaving.get(v.index) for v in victims)
     }
     assert problem.mobility is not None
@@ -154,10 +154,10 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     for component in relations.components:
         if not classes.isdisjoint(component.classes):
             classes |= component.classes
-    drawn = {b for index in classes for v in leavers_of(problem).get(index, ()) for b in v.charges}
+    drawn = {b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.charges}
     victims = {
         v.index
-        for index, found in leavers_of(problem).items()
+        for index, found in movable_by_class(problem).items()
         for v in found
         if index in classes or not drawn.isdisjoint(v.charges)
     }

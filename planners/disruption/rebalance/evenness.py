@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
@@ -34,7 +34,7 @@ def least_squares(problem: Problem, most: int) -> list[int]:
     fixed = np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=cluster.n_nodes)
     loads = fixed + movable
     reached = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for index in leavers_of(problem):
+    for index in movable_by_class(problem):
         reached |= problem.classes[index].mask
     most = min(most, int(movable.sum()))
     gains = [

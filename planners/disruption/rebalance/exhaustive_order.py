@@ -6,7 +6,7 @@ from collections import Counter
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
@@ -43,7 +43,9 @@ class ExhaustiveOrder:
         for pod in reversed(wanted.leaving):
             self._leaving.setdefault(class_of[pod].index, []).append(pod)
         self._marked: dict[int, list[int]] = {v: [] for v in self._leaving}
-        self._class_of = {v.index: index for index, victims in leavers_of(problem).items() for v in victims}
+        self._class_of = {
+            v.index: index for index, victims in movable_by_class(problem).items() for v in victims
+        }
         never = set(successors.values())
         self._waiting = {c.index: [i for i in reversed(c.pods) if i not in never] for c in problem.classes}
         self._away: dict[int, list[int]] = {c.index: [] for c in problem.classes}
@@ -55,7 +57,7 @@ class ExhaustiveOrder:
         self._related = relations.component_of_victim
         self._alike = all(
             len({v.charges for v in victims if v.index in self._leaving}) <= 1
-            for victims in leavers_of(problem).values()
+            for victims in movable_by_class(problem).values()
         )
 
     def run(self) -> DfsResult[Move]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....encoders.skew_repair import skews_of
 from ....framework.planning.packing import tightest
 from ....framework.state.moves import Bind
@@ -164,7 +164,7 @@ class SkewBounds:
 
     def __init__(self, problem: Problem) -> None:
         self._skews = skews_of(problem)
-        leavers = leavers_of(problem)
+        leavers = movable_by_class(problem)
         self._movers = [
             {v.index for v in s.matching.victims}.union(
                 v.index for cls in s.matching.classes for v in leavers.get(cls.index, ())

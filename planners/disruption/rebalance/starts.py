@@ -71,7 +71,9 @@ def try_moving(
     """Move all of these pods or none; return the state afterwards, which may be the same object."""
     assert problem.mobility is not None
     devices = device_index(problem.cluster)
-    if devices is not None and any(map(devices.asks, pods)):  # a released claim cannot simply be restored
+    if devices is not None and any(
+        map(devices.requests_devices, pods)
+    ):  # a released claim cannot simply be restored
         trial = state.copy()
         steps = emptied(problem, trial, pods, within, choose)
         return (state if steps is None else trial), steps

@@ -71,8 +71,8 @@ def problem_of(name):
 def test_where_it_matters_each_device_is_a_kind(name):
     devices = problem_of(name).devices
     matters = ROUNDS[name][2]
-    assert devices.apart == matters
-    assert not devices.blurred
+    assert devices.distinct_devices == matters
+    assert not devices.ignores_identity
     assert all(len(kind.devices) == 1 for kind in devices.kinds) or not matters
 
 
@@ -88,9 +88,9 @@ def test_pods_that_ask_for_the_same_are_one_class_unless_it_matters():
 @pytest.mark.parametrize("most, blamed", [(1, False), (64, True)])
 def test_of_too_many_devices_no_choice_is_excluded(name, most, blamed, monkeypatch):
     """No order for one choice of devices says nothing of the others."""
-    monkeypatch.setattr(device_problem, "MOST_APART", most)
+    monkeypatch.setattr(device_problem, "MAX_DISTINCT_DEVICES", most)
     problem = problem_of(name)
-    assert problem.devices.blurred == (not blamed)
+    assert problem.devices.ignores_identity == (not blamed)
     sequencer = Sequencer(problem)
     sequencer.context.fits = lambda *_: False
     [i] = problem.cluster.pending

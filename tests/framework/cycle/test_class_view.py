@@ -11,10 +11,10 @@ from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import load_cache as loads
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.class_view import ClassViews
 from kubestow.framework.cycle.cycle import apply, complete, find_node, schedule_one
-from kubestow.framework.cycle.load_cache import Loads
+from kubestow.framework.cycle.load_cache import LoadCache
 from kubestow.framework.cycle.runtime import Framework, framework_for
 from kubestow.framework.definitions.status import Status
 from kubestow.framework.state.dirty_nodes import NEVER, DirtyNodes
@@ -66,7 +66,7 @@ def found(members, state, i, within=None):
 @pytest.mark.parametrize("path", INSTANCES, ids=lambda path: f"{path.parent.name}/{path.name[:3]}")
 def test_every_cycle_of_a_recorded_instance(path):
     members = build_cluster(load_snapshot([path]))
-    state, ledger = State.initial(members, nominations=True), Ledger(members)
+    state, ledger = State.initial(members, nominations=True), PdbTracker(members)
     for i in members.pending:
         assert found(members, state, i) == from_nothing(members, state, i)
         apply(state, schedule_one(framework_for(members, i), state, i, ledger), ledger)
@@ -142,7 +142,7 @@ def test_wishes_about_nodes_are_relative_to_the_nodes_that_pass():
 def test_views_of_many_classes_stay_within_their_share_of_memory():
     members = build_cluster(cluster(node("a"), [pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(20)]))
     state = State.initial(members)
-    views = ClassViews([], members.profile(0), members.name_ranks, most_bytes=17 * 8)
+    views = ClassViews([], members.profile(0), members.name_ranks, max_bytes=17 * 8)
     for i in members.pending:
         assert views.of(members.pods[i].cls, framework_for(members, i).pre_filter(state, i), state).open[0]
     assert len(views) == 8
@@ -190,7 +190,7 @@ class TestLoads:
         nodes = [node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="8")]
         self.members = build_cluster(cluster(nodes, pod("p").req(cpu="1").times(4)))
         self.state = State.initial(self.members)
-        self.loads = Loads()
+        self.loads = LoadCache()
         self.asked = []
 
     def ask(self, nodes):
@@ -200,7 +200,7 @@ class TestLoads:
         return taken < 2000, self.members.allocatable[0, nodes] - taken
 
     def answers(self, *nodes, cls=0):
-        found = self.loads.answers(cls, self.state, nodes, self.ask)
+        found = self.loads.points(cls, self.state, nodes, self.ask)
         passes, points = self.ask(np.array(nodes))
         self.asked.pop()
         assert found == [
@@ -224,7 +224,7 @@ class TestLoads:
         assert self.answers(0, cls=1) == [[0]]
 
     def test_what_is_too_much_is_forgotten(self, monkeypatch):
-        monkeypatch.setattr(loads, "_MOST", 2)
+        monkeypatch.setattr(loads, "_MAX_ENTRIES", 2)
         self.answers(0, 2)
         self.state.place(0, 0)
         assert self.answers(0, 1) == [[0, 1]]

@@ -12,7 +12,7 @@ from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import runtime
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import DryRuns
@@ -32,13 +32,13 @@ class Attempt:
     """One preemptor in one state."""
 
     def __init__(self, members, state, i, ledger):
-        self.members, self.state, self.i, self.ledger = members, state, i, ledger
+        self.members, self.state, self.i, self.pdb_tracker = members, state, i, ledger
         self.framework = framework_for(members, i)
         self.result = self.framework.filter_all(state, i, nominated=True)
         self.potential = np.flatnonzero(self.result.codes == Code.UNSCHEDULABLE).astype(np.int64)
 
     def each(self, n):
-        return dry_run(self.framework, self.state, self.i, n, self.result, self.ledger)
+        return dry_run(self.framework, self.state, self.i, n, self.result, self.pdb_tracker)
 
     def one_by_one(self):
         """Best candidate and message by the dry run of every node."""
@@ -50,11 +50,11 @@ class Attempt:
         return None, f"preemption: {fit_error(size, (tried.get(n, NOT_HELPFUL) for n in range(size)))}"
 
     def at_once(self):
-        found = preempt(self.framework, self.state, self.i, self.result, self.ledger)
+        found = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
         return found.best, found.message(self.members.n_nodes)
 
     def together(self):
-        return DryRuns(self.framework, self.state, self.i, self.result, self.ledger, self.potential)
+        return DryRuns(self.framework, self.state, self.i, self.result, self.pdb_tracker, self.potential)
 
     def agree(self):
         """Compare node by node, then the choice; return how many nodes were candidates together."""
@@ -63,11 +63,11 @@ class Attempt:
             return 0
         runs = self.together()
         for place, n in enumerate(self.potential.tolist()):
-            if runs.judged[place]:
+            if runs.decided[place]:
                 alone = self.each(n)
                 assert runs.helps[place] == isinstance(alone, Candidate)
                 if runs.helps[place]:
-                    assert runs.least([place]) == (cost_of(self.members, alone), place)
+                    assert runs.cheapest([place]) == (cost_of(self.members, alone), place)
                     assert runs.violations[place] == alone.violations
         if self.members.pods[self.i].preempts and self.i not in self.state.nominated:
             assert self.at_once() == self.one_by_one()
@@ -77,7 +77,7 @@ class Attempt:
 @pytest.mark.parametrize("path", INSTANCES, ids=lambda path: f"{path.parent.name}/{path.name[:3]}")
 def test_every_attempt_of_a_recorded_instance(path):
     members = build_cluster(load_snapshot([path]))
-    state, ledger = State.initial(members, nominations=True), Ledger(members)
+    state, ledger = State.initial(members, nominations=True), PdbTracker(members)
     for i in members.pending:
         attempt = Attempt(members, state, i, ledger)
         if not attempt.result.error():
@@ -92,7 +92,7 @@ def test_random_rounds():
     for seed in range(60):
         dice = Random(seed)
         members = build_cluster(generate(dice, dice.choice((CROWDED, SMALL)), f"crowded-{seed}"))
-        state, ledger = State.initial(members), Ledger(members)
+        state, ledger = State.initial(members), PdbTracker(members)
         for i in members.pending:
             move = dice.choice(("place", "nominate", "nominate", "none", "none"))
             if move == "place":
@@ -114,7 +114,7 @@ def test_what_is_kept_of_a_class_follows_every_change(seed):
     """Cycles one after another by one framework, beside nominations, marks and payments that come between."""
     dice = Random(seed)
     members = build_cluster(generate(dice, CROWDED, f"kept-{seed}"))
-    state, ledger = State.initial(members), Ledger(members)
+    state, ledger = State.initial(members), PdbTracker(members)
     for i in members.pending:
         attempt = Attempt(members, state, i, ledger)
         attempt.agree()
@@ -158,7 +158,7 @@ def entangled(dice):
 def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
     dice = Random(seed)
     members = entangled(dice)
-    state, ledger = State.initial(members), Ledger(members)
+    state, ledger = State.initial(members), PdbTracker(members)
     for i in dice.sample(members.pending, len(members.pending)):
         attempt = Attempt(members, state, i, ledger)
         attempt.agree()
@@ -176,9 +176,9 @@ def test_a_change_on_another_node_changes_which_victim_is_forced():
     members, state = first.members, first.state
 
     def highest():
-        attempt = Attempt(members, state, first.i, first.ledger)
+        attempt = Attempt(members, state, first.i, first.pdb_tracker)
         attempt.agree()
-        return attempt.together().least([0])[0].highest
+        return attempt.together().cheapest([0])[0].highest
 
     assert highest() == 2
     state.place(members.pod_index["default/r"], 1)
@@ -189,7 +189,7 @@ def look(*objects, name="p"):
     members = build_cluster(cluster(*objects))
     state = State.initial(members, nominations=True)
     i = members.pod_index[f"default/{name}"]
-    return Attempt(members, state, i, Ledger(members))
+    return Attempt(members, state, i, PdbTracker(members))
 
 
 def v(name, **labels):
@@ -266,7 +266,7 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
 )  # fmt: skip
 def test_what_is_a_matter_of_room(objects, judged):
     attempt = look(*objects)
-    assert attempt.together().judged.tolist() == [judged]
+    assert attempt.together().decided.tolist() == [judged]
     attempt.agree()
 
 
@@ -276,9 +276,9 @@ def test_which_pods_matter_is_kept_for_each_class_up_to_a_limit(monkeypatch):
     state, framework = State.initial(members), framework_for(members, 0)
 
     def matters(i):
-        return framework.matters(framework.pre_filter(state, i))
+        return framework.relevant_pods(framework.pre_filter(state, i))
 
-    monkeypatch.setattr(runtime, "_MOST_MATTERING", 1)
+    monkeypatch.setattr(runtime, "_MAX_RELEVANT_PODS", 1)
     first = matters(0)
     assert (matters(1).pods.tolist(), matters(0) is first) == ([1], True)
     assert (matters(2).pods.tolist(), matters(0) is first, matters(0).pods.tolist()) == ([2], False, [0])
@@ -304,6 +304,6 @@ def test_the_early_end_counts_candidates_in_input_order():
     members = build_cluster(
         cluster(nodes, running, budget("b", app="a", allowed=0), BIG, configuration=configuration)
     )
-    attempt = Attempt(members, State.initial(members), members.pod_index["default/p"], Ledger(members))
+    attempt = Attempt(members, State.initial(members), members.pod_index["default/p"], PdbTracker(members))
     best, _ = attempt.at_once()
     assert (members.node_names[best.node], best.violations) == ("b", 0)

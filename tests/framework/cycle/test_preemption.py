@@ -2,7 +2,7 @@ import pytest
 from support.builders.core import budget, node, pod
 from support.runners.filters import Look, pass_over, profile
 
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.budgets import budgets_of
 
 BIG = pod("p").req(cpu="2").priority(500)
@@ -357,7 +357,7 @@ def test_guarded_victims_draw_on_budgets_at_once():
 
 def test_a_ledger_pays_each_victim_once_and_never_below_zero():
     look = Look(two(), low("v"), low("w"), BIG, budget("k", allowed=1, app="low"))
-    ledger = Ledger(look.cluster)
+    ledger = PdbTracker(look.cluster)
     v, w = (look.cluster.pod_index[f"default/{name}"] for name in "vw")
     ledger.pay([v, v])
     assert (ledger.allowed, ledger.charges(v), ledger.charges(w)) == ([0], [], [0])

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from support.builders.core import cluster, node
 from support.builders.devices import gpu, slice_
 
-from kubestow.framework.dra.checker_view import Reach, ServedDevices, _sees
+from kubestow.framework.dra.checker_view import NodeAccess, ServedDevices, _sees
 from kubestow.models.kubernetes.label_selectors import NodeSelector
 
 NAMES = ["a", "b", "c"]
@@ -58,7 +58,7 @@ def snapshots(draw):
 @pytest.mark.slow
 @given(snapshots(), selectors())
 def test_reach_is_what_every_node_answers(snapshot, raw):
-    reach = Reach({each.name: each for each in snapshot.nodes})
+    reach = NodeAccess({each.name: each for each in snapshot.nodes})
     selector = NodeSelector.model_validate(raw)
     taken = {each.name for each in snapshot.nodes if selector.matches(each.metadata.labels, each.name)}
     assert reach.selected(selector) == taken
@@ -85,5 +85,5 @@ def test_a_node_is_shown_every_pool_of_which_it_sees_a_slice(snapshot):
 @pytest.mark.parametrize("selector", [None, NodeSelector()])
 def test_no_selector_takes_all_and_one_without_terms_takes_none(selector):
     snapshot = cluster(*(node(name) for name in NAMES))
-    taken = Reach({each.name: each for each in snapshot.nodes}).selected(selector)
+    taken = NodeAccess({each.name: each for each in snapshot.nodes}).selected(selector)
     assert taken == (frozenset(NAMES) if selector is None else frozenset())

@@ -19,7 +19,7 @@ from support.builders.devices import (
     zone,
 )
 
-from kubestow.framework.dra.allocation import Allocation, Result
+from kubestow.framework.dra.allocation import Allocation, DeviceResult
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.devices import DeviceId
 from kubestow.models.kubernetes.label_selectors import NodeSelector
@@ -31,7 +31,7 @@ CARD = {"card": {"memory": "40Gi"}}
 
 
 def result(name, request="r", pool="a", driver=DRIVER, **more):
-    return Result(request, DeviceId(driver, pool, name), **more)
+    return DeviceResult(request, DeviceId(driver, pool, name), **more)
 
 
 def share(name, amount, id_="1", **more):

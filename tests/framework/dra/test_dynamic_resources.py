@@ -187,7 +187,7 @@ def test_a_claim_has_at_most_256_users():
 
 
 def test_a_search_that_takes_too_long(monkeypatch):
-    monkeypatch.setattr("kubestow.framework.dra.search.MOST_STEPS", 3)
+    monkeypatch.setattr("kubestow.framework.dra.search.MAX_STEPS", 3)
     wanted = claim("c", request("r", count=2), match="n")
     devices = [gpu(f"g{k}", n=k) for k in range(5)]
     assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), wanted) == (

@@ -22,8 +22,8 @@ from support.builders.devices import alternative as other
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
-from kubestow.framework.dra.plain_shares import MOST_DEVICES, plain_shares
-from kubestow.framework.dra.search import Manner, allocate, searched
+from kubestow.framework.dra.plain_shares import MAX_DEVICES, plain_shares
+from kubestow.framework.dra.search import AllocatorOptions, allocate, allocate_by_search
 
 STEPS = {"default": "1", "validRange": {"min": "1", "max": "3", "step": "2"}}
 
@@ -88,11 +88,11 @@ def test_they_are_those_of_the_search_whatever_others_hold(round_, data):
         data.draw(st.frozensets(st.sampled_from(numbers), max_size=1)),
     )
     for repeated in (False, True):
-        manner = Manner(repeated_shares=repeated)
-        expected = searched(view, specs, usage, inventory.counters, manner)
+        manner = AllocatorOptions(repeated_shares=repeated)
+        expected = allocate_by_search(view, specs, usage, inventory.counters, manner)
         assert allocate(view, specs, usage, inventory.counters, manner) == expected
         plain = plain_shares(view, specs, repeated=repeated)
-        assert (plain is None) == (repeated and specs[0].requests[0].wants[0].count > 1)
+        assert (plain is None) == (repeated and specs[0].requests[0].alternatives[0].count > 1)
 
 
 MEM = {"mem": ("4", None)}
@@ -107,7 +107,7 @@ LEFT = [
     pytest.param([SHARED], claim("c", request("r", mode="All")), id="all devices"),
     pytest.param([SHARED], claim("c", request("r", "device.attributes['x'].y")), id="a selector that fails"),
     pytest.param(
-        [gpu(f"g{k}", shared=True, capacity=MEM) for k in range(MOST_DEVICES + 1)],
+        [gpu(f"g{k}", shared=True, capacity=MEM) for k in range(MAX_DEVICES + 1)],
         claim("c", request("r", count=2)),
         id="more devices than a search for two would try in time",
     ),

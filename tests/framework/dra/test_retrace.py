@@ -7,7 +7,7 @@ from support.generators.devices import tiny_devices, tiny_mixed
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.dra.allocation import Allocation, reach_of
+from kubestow.framework.dra.allocation import Allocation, node_selector_for
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.index import device_index
 from kubestow.framework.dra.retrace import retrace
@@ -51,7 +51,7 @@ def swapped(cluster, n, answer):
                 if other.id == result.id or other.shared != by_id[result.id].shared:
                     continue
                 results = (*given.results[:k], replace(result, id=other.id), *given.results[k + 1 :])
-                reach = reach_of([by_id[r.id] for r in results], cluster.node_names[n])
+                reach = node_selector_for([by_id[r.id] for r in results], cluster.node_names[n])
                 yield {**answer, key: Allocation(results, reach)}
 
 

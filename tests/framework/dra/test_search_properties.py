@@ -26,15 +26,15 @@ from support.builders.devices import (
 )
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Code
-from kubestow.framework.dra.allocation import Allocation, Result, write
+from kubestow.framework.dra.allocation import Allocation, DeviceResult, write
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.devices import DeviceId
 from kubestow.framework.dra.index import device_index
-from kubestow.framework.dra.search import Manner, allocate
+from kubestow.framework.dra.search import AllocatorOptions, allocate
 from kubestow.framework.state.state import State
 from kubestow.models.kubernetes.label_selectors import NodeSelector
 
@@ -122,11 +122,11 @@ def choices(made, want, name):
 
     def results(chosen):
         return tuple(
-            Result(
+            DeviceResult(
                 name,
                 DeviceId(DRIVER, "a", device.name),
                 share=str(k) if device.allow_multiple_allocations else "",
-                taken=taken_of(device, asked) if device.allow_multiple_allocations else (),
+                consumed=taken_of(device, asked) if device.allow_multiple_allocations else (),
             )
             for k, device in enumerate(chosen)
         )
@@ -158,7 +158,7 @@ def first_answer(snapshot):
     wanted = [item for item in snapshot.resource_claims if item.name != "held"]
     held = {}
     if len(wanted) < len(snapshot.resource_claims):
-        held = {"default/held": Allocation((Result("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
+        held = {"default/held": Allocation((DeviceResult("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
     good = [
         [
             option
@@ -196,14 +196,14 @@ def test_the_first_of_all_answers(snapshot):
         return
     index = device_index(whole)
     keys = [item.key for item in index.claims_of(i)]
-    manner = Manner(whole.release.repeated_shares, lost_counters=False)
+    manner = AllocatorOptions(whole.release.repeated_shares, lost_counters=False)
     specs, inventory = [index.spec(key) for key in keys], index.inventory
     found = allocate(inventory.view(0), specs, state.claims, inventory.counters, manner)
     permitted = {key: write(key, picks, "a") for key, picks in zip(keys, found, strict=True)}
     assert {key.partition("/")[2]: devices(allocation) for key, allocation in permitted.items()} == expected
     # A search that loses counters may find other devices; they are within the rules.
     brought = framework.reserve(state, i, 0)
-    held = {key: given for key, given in index.given.items() if key not in keys}
+    held = {key: given for key, given in index.initial_allocations.items() if key not in keys}
     pairs = [(index.claims[key], given) for key, given in brought.items()]
     assert list(check(snapshot, pairs, held)) == []
     assert whole.release.lost_counters or brought == permitted
@@ -237,7 +237,7 @@ def some_cluster(draw):
 def test_no_round_breaks_a_rule(snapshot):
     whole = build_cluster(snapshot)
     state = State.initial(whole)
-    ledger = Ledger(whole)
+    ledger = PdbTracker(whole)
     new = []
     for i in whole.pending:
         cycle = schedule_one(framework_for(whole, i), state, i, ledger)

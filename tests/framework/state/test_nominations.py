@@ -12,7 +12,7 @@ from support.generators.rounds import SMALL, Size, generate
 from support.generators.volumes import small_volumes
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.filter_result import STATUS_OUTSIDE
 from kubestow.framework.cycle.node_filter import NodeFilter
@@ -132,7 +132,7 @@ def test_rounds_with_what_is_shared_between_nodes(make):
 def test_cycles_that_nominate_by_themselves(seed):
     dice = Random(seed)
     members = build_cluster(generate(dice, TIGHT, f"cycles-{seed}"))
-    state, ledger = State.initial(members, nominations=True), Ledger(members)
+    state, ledger = State.initial(members, nominations=True), PdbTracker(members)
     for i in members.pending:
         agree(state, i)
         apply(state, schedule_one(framework_for(members, i), state, i, ledger), ledger)

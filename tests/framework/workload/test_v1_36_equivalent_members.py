@@ -19,7 +19,7 @@ from support.builders.devices import (
 )
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
@@ -108,7 +108,7 @@ def test_as_many_are_counted_as_are_placed():
     seen = Counter()
     for seed in range(50):
         rng, run = Random(seed), round_of(seed)
-        state, ledger = opening(run), Ledger(run)
+        state, ledger = opening(run), PdbTracker(run)
         everywhere = Placement("", np.ones(run.n_nodes, dtype=np.bool_))
         for one in (*groups(run), *groups(run)):
             info = info_of(run, state, one)

@@ -8,7 +8,7 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.runners.groups import Grouped
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.workload.placement import Placement, info_of
 from kubestow.framework.workload.units import opening
@@ -272,7 +272,7 @@ def test_budgets_of_units(allowed, pods, broken):
     run, found = units(
         node("a"), objects, [budget(n, allowed=left, **{n: "1"}) for n, left in allowed.items()]
     )
-    assert sorted(breaking(found, Ledger(run))) == broken
+    assert sorted(breaking(found, PdbTracker(run))) == broken
 
 
 def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
@@ -282,7 +282,7 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
         node("a"), WHOLE, members, lone, budget("none", allowed=0, x="1"), budget("one", allowed=1, y="1")
     )
     assert words(run, found) == ["m-0 m-1", "z"]
-    assert breaking(found, Ledger(run)) == {0}  # m-1 has not drawn on the budget that z needs
+    assert breaking(found, PdbTracker(run)) == {0}  # m-1 has not drawn on the budget that z needs
 
 
 # -- to quiescence --
@@ -414,7 +414,7 @@ def test_a_run_that_ends_early_says_what_a_whole_run_says(seed):
     """Whoever is taken away, and in one state after the other, as the reprieve does it."""
     rng = Random(seed)
     run = build_cluster(cluster(*random_round(seed)))
-    state, ledger = opening(run), Ledger(run)
+    state, ledger = opening(run), PdbTracker(run)
     one = next(g for g in groups(run) if g.name == "g")
     if not one.enqueued:
         return
@@ -461,7 +461,7 @@ def test_members_that_are_alike_are_counted_as_they_would_be_placed():
     for seed in range(80):
         rng = Random(seed)
         run = build_cluster(cluster(*alike_round(seed)))
-        state, ledger = opening(run), Ledger(run)
+        state, ledger = opening(run), PdbTracker(run)
         (one,) = groups(run)
         info, variant = info_of(run, state, one), variant_for(run, one.pending[0])
         everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))

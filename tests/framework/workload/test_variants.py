@@ -9,7 +9,7 @@ from support.paths import ROOT
 from support.runners.groups import CURRENT, Grouped, profile, rack
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.status import SUCCESS, Code, Status
 from kubestow.framework.planning.measures.group_rules import faults_of_groups
@@ -241,7 +241,7 @@ def test_greedy_keeps_the_rules_of_groups(seed, configuration):
 def test_what_is_not_tried_could_not_have_won(seed):
     """The best of all placements, each tried, is the one that the cycle finds."""
     round_ = Grouped(*random_round(seed))
-    run, state, ledger = round_.cluster, round_.state, Ledger(round_.cluster)
+    run, state, ledger = round_.cluster, round_.state, PdbTracker(round_.cluster)
     for one in round_.groups:
         if one.waits is not None or not one.pending or not one.constrained:
             continue

@@ -10,7 +10,7 @@ from itertools import combinations_with_replacement, product
 
 from kubestow.framework.dra import checker_capacity as checker_sums
 from kubestow.framework.dra.allocation import reread
-from kubestow.framework.dra.capacity import capacities, taken
+from kubestow.framework.dra.capacity import capacities, consumption
 from kubestow.framework.dra.checker import Checker, NewAllocation
 from kubestow.framework.dra.extended import claim_for, mapped_resources, offered, requested
 from kubestow.framework.dra.index import device_index
@@ -131,7 +131,7 @@ class Allotments:
         asked = want.capacity.requests if want.capacity is not None else {}
         key = id_, tuple(asked.items())
         if key not in self._taken:
-            self._taken[key] = taken(self._device[id_].spec, id_[0], asked)
+            self._taken[key] = consumption(self._device[id_].spec, id_[0], asked)
         return self._taken[key]
 
     # -- what others have --
@@ -195,7 +195,7 @@ class Allotments:
             if used + sum(amounts) > capacities(self._device[id_].spec, id_[0])[name].value:
                 return False
         counters = self.index.inventory.counters
-        for value, takers in zip(counters.values, counters.takers, strict=True):
+        for value, takers in zip(counters.values, counters.consumers, strict=True):
             held = {i for i in takers if state.claims.held(i)}
             # a device that is held and given to `adminAccess` as well counts twice, unless it is shared
             shared = {d.identity for id_, d in self._device.items() if self._shared(id_)}

@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.cycle.cycle import schedule_one
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Code
@@ -64,7 +64,7 @@ class Look:
     @property
     def message(self):
         """The text of the pod's condition after one cycle; empty where it would be bound."""
-        cycle = schedule_one(self.framework, self.state, self.pod, Ledger(self.cluster))
+        cycle = schedule_one(self.framework, self.state, self.pod, PdbTracker(self.cluster))
         return cycle.message(self.cluster.n_nodes)
 
 

@@ -3,7 +3,7 @@
 import numpy as np
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.budget_ledger import Ledger
+from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
@@ -59,7 +59,7 @@ class Grouped:
     def cycle(self):
         """Run a cycle of the only group."""
         (only,) = self.groups
-        return schedule_group(self.cluster, self.state, only, Ledger(self.cluster))
+        return schedule_group(self.cluster, self.state, only, PdbTracker(self.cluster))
 
     def placements(self):
         """The placements of the only group by name, with their nodes; the text where there is none."""
