@@ -12,9 +12,9 @@ from ..framework.definitions.arrays import ArrayPool
 from ..framework.dra.extended import offered, requested
 from ..framework.index.signature import signature
 from ..framework.planning.measures.weights import weights_of
-from ..framework.plugins.node_resources_fit import wanted_room
+from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets, charged_budgets
-from ..framework.rules.eviction_limits import spared
+from ..framework.rules.eviction_limits import never_evict_mask
 from ..framework.rules.eviction_units import preemptor_nodes, unit_group, units
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import victim_class
@@ -42,30 +42,30 @@ _PODS_PER_REPORT: Final = 1024
 
 
 def build_problem(
-    cluster: Cluster, listener: ProgressListener = unwatched, move_spec: Mobility | None = None
+    cluster: Cluster, listener: ProgressListener = unwatched, mobility: Mobility | None = None
 ) -> Problem:
     """Group a round's pods into classes and find potential victims, reporting progress to `listener`.
 
     Parameters
     ----------
-    move_spec : Mobility, optional
+    mobility : Mobility, optional
         The pods that may move; if given, no pod is evicted.
     """
     listener("finding classes: pods")
     state = State.initial(cluster)
     all_budgets = tuple(budgets(cluster))
-    devices = device_problem(cluster, state, None if move_spec is None else move_spec.successors)
-    class_key = _refined_class_key(cluster, _class_key(cluster, devices), move_spec)
+    devices = device_problem(cluster, state, None if mobility is None else mobility.successors)
+    class_key = _refined_class_key(cluster, _class_key(cluster, devices), mobility)
     groups: dict[Hashable, list[int]] = {}
     for i in checked(cluster.pending, 1):
         groups.setdefault(class_key(i), []).append(i)
     static = {
         cls: framework_for(cluster, pods[0]).static_mask(pods[0]) for cls, pods in checked(groups.items())
     }
-    if move_spec is None:
+    if mobility is None:
         victims = _victim_classes(cluster, state, groups, static, listener)
     else:
-        victims = _moving_classes(cluster, state, move_spec, class_key)
+        victims = _moving_classes(cluster, state, mobility, class_key)
 
     problem = Problem(
         cluster=cluster,
@@ -74,7 +74,7 @@ def build_problem(
         victims=victims,
         budgets=all_budgets,
         devices=devices,
-        mobility=move_spec,
+        mobility=mobility,
         levels=cluster.levels,
         victims_on=by_node(victims),
     )
@@ -86,10 +86,10 @@ def build_problem(
 
 
 def _refined_class_key(
-    cluster: Cluster, class_key: Callable[[int], Hashable], move_spec: Mobility | None
+    cluster: Cluster, class_key: Callable[[int], Hashable], mobility: Mobility | None
 ) -> Callable[[int], Hashable]:
     """Keep the pods of `Snapshot.asked` and `Snapshot.kept` out of the classes of other pods."""
-    distinct = {} if move_spec is None else move_spec.distinctions
+    distinct = {} if mobility is None else mobility.distinctions
     weights = weights_of(cluster).of_pod
     if not (cluster.asked or cluster.kept or distinct or weights):
         return class_key
@@ -99,7 +99,7 @@ def _refined_class_key(
 def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
     """Key of each pod's class: its signature, with private claims compared only by their requests.
 
-    Private claims with equal requests are counted together if that stays exact (`may_merge`, `apart`).
+    Private claims with equal requests are counted together if that stays exact (`may_merge`).
     """
     if devices is None or devices.distinct_devices:
         return lambda i: cluster.pods[i].cls
@@ -121,10 +121,10 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
 def _pod_class(
     problem: Problem, index: int, pods: tuple[int, ...], static_mask: Bools, pool: ArrayPool
 ) -> PodClass:
-    """Return a class with the nodes and limits that each family leaves it."""
+    """Build a pod class, with the per-node limits of all families applied."""
     cluster = problem.cluster
     info = cluster.pods[pods[0]]
-    demand = wanted_room(cluster, info.index)
+    demand = resource_demand(cluster, info.index)
     pod_class = PodClass(
         index=index,
         pods=pods,
@@ -155,14 +155,13 @@ def _victim_classes(
 ) -> tuple[VictimClass, ...]:
     """Running pods that a preemptor could evict, grouped by their cost and the resources they free.
 
-    Pods that a limit spares are not among them, and a group that is evicted whole only if there could be a
-    preemptor for every member.
+    Pods that an eviction limit protects are excluded. A group that is evicted as a whole is included only
+    if every member has a possible preemptor.
     """
     nodes_by_priority: dict[int, Bools] = {}
     preemptible: set[str] = set()
-    any_priority = np.zeros(
-        cluster.n_nodes, dtype=np.bool_
-    )  # for terminating pods, which queues do not protect
+    # For terminating pods, which queues do not protect.
+    any_priority = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for cls, pods in groups.items():
         info = cluster.pods[pods[0]]
         queueing = info.pod.spec.queueing or UNQUEUED
@@ -177,7 +176,7 @@ def _victim_classes(
     for priority, nodes in nodes_by_priority.items():
         max_preemptor_priority[nodes] = np.maximum(max_preemptor_priority[nodes], priority)
 
-    protected = spared(cluster)
+    protected = never_evict_mask(cluster)
     unevictable = _unevictable_groups(cluster, max_preemptor_priority, protected, preemptible)
     claims = _reserved_claims(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
@@ -221,14 +220,14 @@ def _victim_classes(
 
 
 def _moving_classes(
-    cluster: Cluster, state: State, move_spec: Mobility, class_key: Callable[[int], Hashable]
+    cluster: Cluster, state: State, mobility: Mobility, class_key: Callable[[int], Hashable]
 ) -> tuple[VictimClass, ...]:
     """Running pods that may move, grouped by the resources they free and their replacement's class."""
     claims = _reserved_claims(state)
     grouped: dict[tuple[object, ...], list[int]] = {}
-    for i, successor in move_spec.successors.items():
+    for i, successor in mobility.successors.items():
         info = cluster.pods[i]
-        node, charged_pdbs = int(state.node_of[i]), move_spec.charges[i]
+        node, charged_pdbs = int(state.node_of[i]), mobility.charges[i]
         key = (node, None, class_key(successor), info.unit, info.usage, claims.get(i, ()), charged_pdbs)
         grouped.setdefault(key, []).append(i)
     return tuple(
@@ -246,7 +245,7 @@ def _unevictable_groups(
     max_preemptor_priority : int64[N]
         The highest priority of a possible preemptor on each node.
     protected : bool[P] or None
-        The pods that a limit spares.
+        The pods that an eviction limit protects.
     preemptible : set of str
         The victim classes that a pending pod's queue may preempt.
     """

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 def cliques(pairs: Iterable[tuple[int, int]]) -> list[list[int]]:
-    """Return cliques that together hold every pair, each pair of a clique being one of the pairs.
+    """Return cliques of the graph with these edges that together cover every edge.
 
     Greedy: an edge that is not covered yet grows to a maximal clique, over uncovered edges first. "At most
     one of a clique" is equivalent to "not both of a pair", in fewer rows and with a tighter relaxation.

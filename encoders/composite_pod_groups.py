@@ -53,12 +53,12 @@ name = names.GANG_SCHEDULING
 
 
 def applies(problem: Problem) -> bool:
-    """Only where a pending pod is in a tree."""
+    """Whether a pending pod belongs to a tree of groups."""
     return any(root.pending for root in composites(problem.cluster))
 
 
 def encode(ctx: Context) -> None:
-    """Add the rows of every tree that may gain members and is here as a whole."""
+    """Add the rows of every tree that may gain members and whose pending pods are all in the problem."""
     for root in composites(ctx.problem.cluster):
         if root.waits is None and root.pending and _has_all_members(ctx.problem, root):
             _gains_members(ctx, root)
@@ -73,7 +73,7 @@ def _has_all_members(problem: Problem, root: Composite) -> bool:
 
 
 def _gains_members(ctx: Context, group: Group) -> cp_model.IntVar | None:
-    """Give the literal that is true whenever a member of a group is newly placed; None if none can be."""
+    """Return the literal that is true whenever a member of a group is newly placed; None if none can be."""
     if not isinstance(group, Composite):
         return starts(ctx, group) if group.pending else None
     below = [literal for child in group.children if (literal := _gains_members(ctx, child)) is not None]
@@ -138,7 +138,7 @@ def _domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the pending members of each tree to its evictable ones."""
+    """Couple the pending members of each tree to its evictable ones."""
     class_of = {p: v for v in problem.victims for p in v.pods}
     for root in composites(problem.cluster):
         classes = [cls for leaf in root.leaves() for cls in classes_of(problem, leaf)]

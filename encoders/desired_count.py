@@ -20,7 +20,7 @@ import numpy as np
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
 from ..framework.planning.measures.group_preferences import UNLIMITED_PODS
-from ..framework.plugins.node_resources_fit import wanted_room
+from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.groups import Group, groups
 from ..models import tiers
 from .family import Family
@@ -61,7 +61,7 @@ def encode(ctx: Context) -> None:
 
 
 def _spare_places(ctx: Context, group: Group, template: PodClass) -> Terms:
-    """Count the pods like `template` that fit in the chosen domains in addition to all others."""
+    """Count the copies of a template pod that fit in the chosen domains in addition to all others."""
     total = Terms()
     desired = group.desired_count or 0
     cluster = ctx.problem.cluster
@@ -79,9 +79,9 @@ def _spare_places(ctx: Context, group: Group, template: PodClass) -> Terms:
 
 
 def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
-    """Bound the pods like `template` on an otherwise empty node, all possible victims gone."""
+    """Bound the copies of a template pod on a node, with no other new pod and all victims evicted."""
     problem = ctx.problem
-    demand = wanted_room(problem.cluster, template.pod)
+    demand = resource_demand(problem.cluster, template.pod)
     if demand is None:
         return UNLIMITED_PODS
     victims = problem.victims_on.get(node, ())
@@ -96,7 +96,7 @@ def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
 def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, capacity: Terms) -> None:
     """Bound the spare places by the capacity that the plan's pods leave free."""
     problem = ctx.problem
-    demand = wanted_room(problem.cluster, template.pod)
+    demand = resource_demand(problem.cluster, template.pod)
     if demand is None:
         return
     used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[template.pod].key}]")

@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from ..framework.dra.state import ClaimState
     from ..framework.index.cluster import Cluster
 
-# No bound of how many claims have devices on a node.
+# Used if the number of claims that a node can serve has no bound.
 UNBOUNDED = 2**62
 
 MAX_DISTINCT_DEVICES = 64
-"""Devices up to which each may be a kind of its own."""
+"""The maximum number of devices for which each may get its own kind."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -129,7 +129,7 @@ class DeviceProblem:
         return keys
 
     def options(self, alternative: Alternative, node: int) -> list[tuple[DeviceKind, list[Device]]]:
-        """Return the kinds that may serve a want on a node, held or not, with their devices there."""
+        """Return the kinds, allocated or not, that may serve an alternative on a node, with devices."""
         by_kind: dict[int, tuple[DeviceKind, list[Device]]] = {}
         for device in self.matching(alternative, node):
             if self.usable(alternative, device):
@@ -138,12 +138,12 @@ class DeviceProblem:
         return list(by_kind.values())
 
     def matching(self, alternative: Alternative, node: int) -> list[Device]:
-        """Return the devices that a want's selectors take on a node, without those on which one fails."""
+        """Return the devices on a node that match an alternative, except those on which a selector fails."""
         matches = candidates(self.index.inventory.view(node), alternative.selection)
         return [c.device for c in matches if c.device is not None and c.error is None]
 
     def all_devices(self, alternative: Alternative, node: int) -> tuple[list[Device], list[Device]]:
-        """Return the required and the optional devices of a want for all devices on a node.
+        """Return the required and the optional devices of a request for all devices on a node.
 
         An unshared device is included whether or not it is held; a shared one only while it can serve the
         request. A device that can never serve it is in neither set.
@@ -162,9 +162,9 @@ class DeviceProblem:
         """Whether the allocator rejects a claim on a node before it searches for devices."""
         view = self.index.inventory.view(node)
         key = ("refused", spec.number)
-        if key not in view.found:
-            view.found[key] = self._is_rejected(spec, view)
-        return bool(view.found[key])
+        if key not in view.cache:
+            view.cache[key] = self._is_rejected(spec, view)
+        return bool(view.cache[key])
 
     def _is_rejected(self, spec: ClaimSpec, view: View) -> bool:
         alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
@@ -194,7 +194,7 @@ class DeviceProblem:
         )
 
     def usable(self, alternative: Alternative, device: Device) -> bool:
-        """Whether taints, gates and capacities allow a want to use a device."""
+        """Whether taints, gates and capacities allow an alternative to use a device."""
         if device.barred or (device.taints and not tolerated(device.taints, alternative.tolerations)):
             return False
         return (
@@ -202,10 +202,10 @@ class DeviceProblem:
             or alternative.consumption(device) is not None
         )
 
-    def most(self, pod: int, limit: Ints) -> Ints:
-        """Bound how many pods like one can have their private claims served on each node; int64[N].
+    def max_pods(self, pod: int, limit: Ints) -> Ints:
+        """Bound the copies of a pod whose private claims each node can serve; int64[N].
 
-        Counts the devices that each exact want may have, free or to be freed, if `limit` is not 0.
+        Counts the free or releasable devices that match each exact request, on nodes with a nonzero `limit`.
         """
         max_pods = limit.copy()
         specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
@@ -253,7 +253,7 @@ class DeviceProblem:
         return all(isinstance(i, int) and self._may_leave(i) for i in consumers)
 
     def is_released_with(self, consumers: frozenset[Consumer]) -> bool:
-        """Whether a claim goes with its consumers: all of them run, and there is one."""
+        """Whether a claim is released with its consumers: it has at least one, and all are running."""
         pods = self.cluster.pods
         return bool(consumers) and all(isinstance(i, int) and pods[i].initial_node >= 0 for i in consumers)
 
@@ -284,8 +284,8 @@ class DeviceProblem:
         Parameters
         ----------
         identity_matters : bool
-            Whether it matters which of several like devices a claim gets: each is a kind of its own then, as
-            far as that stays small.
+            Whether it matters which of several equivalent devices a claim gets. If so, each device gets its
+            own kind, unless there are too many.
         """
         holders: dict[int, str] = {}
         for key, allocation in self.claims.allocations.items():
@@ -323,7 +323,7 @@ class DeviceProblem:
         return np.logical_and.reduce(masks) if masks else None
 
     def _visible_devices(self) -> dict[int, tuple[Device, tuple[int, ...]]]:
-        """Return the devices that nodes see, with these nodes: those of outdated generations are out."""
+        """Return each visible device with the nodes that see it, ignoring outdated pool generations."""
         inventory = self.index.inventory
         visible: dict[int, tuple[Device, list[int]]] = {}
         for node in range(self.cluster.n_nodes):

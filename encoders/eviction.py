@@ -42,7 +42,7 @@ name = names.DEFAULT_PREEMPTION
 
 
 def applies(problem: Problem) -> bool:
-    """Whether it applies: always but where pods move; without victims the tiers are the constant 0."""
+    """Whether it applies: always, unless pods move; without victims the tiers are the constant 0."""
     return bool(problem.classes) and problem.mobility is None
 
 
@@ -68,7 +68,7 @@ class _Preemptors:
         self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
     def of(self, v: VictimClass) -> cp_model.IntVar:
-        """Give the literal for the preemptors that the queues allow."""
+        """Return the literal for the preemptors that the queues allow."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
         if not (self._restricted or victim_class(cluster, v.pod)):
             return self.above(v, v.min_preemptor_priority)
@@ -88,7 +88,7 @@ class _Preemptors:
         return ctx.memo(("queued preemptor", None if everywhere else nodes, queue_class), new_literal)
 
     def above(self, v: VictimClass, priority: int) -> cp_model.IntVar:
-        """Give the literal for a victim's node, or for the nodes of all that leave with it."""
+        """Return the literal for a victim's node, or for the nodes of all that leave with it."""
         ctx = self._ctx
         nodes = preemptor_nodes(ctx.problem.cluster, v.pod)
         cached_literal = self._by_priority.get((nodes, priority))
@@ -161,7 +161,7 @@ def _add_tiers(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
         if not v.free
     )
     for tier, terms in eviction_tiers(ctx.problem, evictions).items():
-        # no more of a class violate than leave
+        # A class has no more violating victims than evicted ones.
         ctx.goal(tier, "min", terms, least=0)
 
 
@@ -200,7 +200,7 @@ def eviction_tiers(problem: Problem, evictions: Iterable[EvictionCount]) -> dict
 
 
 def violable_budgets(problem: Problem) -> Iterator[tuple[Budget, list[VictimClass]]]:
-    """Yield the budgets that their victims could exceed, with these; the others never bind."""
+    """Yield each PDB that evictions could violate, with its victims; other PDBs never bind."""
     covered: dict[int, list[VictimClass]] = {}
     for v in problem.victims:
         for b in v.charges:
@@ -211,7 +211,7 @@ def violable_budgets(problem: Problem) -> Iterator[tuple[Budget, list[VictimClas
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the victims of a budget that they may exceed, of a limit, and of a queue with their preemptors."""
+    """Couple the victims that share a binding PDB or limit, and a queue's victims to their preemptors."""
     if problem.mobility is not None:
         return
     queued: dict[tuple[str, int], list[VictimClass]] = {}

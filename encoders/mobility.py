@@ -78,7 +78,7 @@ class Mobility:
 
     @property
     def admits(self) -> bool:
-        """Whether pods that wait are part of the round."""
+        """Whether pending pods are part of the round."""
         return self.waiting or self.goal == "admit"
 
     def at_floor(self, node: int, in_use: Bools) -> bool:

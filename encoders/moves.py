@@ -49,12 +49,12 @@ name = names.DEFAULT_PREEMPTION
 _MAX_SCALED_CAPACITY: Final = 2**16
 
 
-def encode_move_rules(ctx: Context, move_spec: Mobility) -> None:
+def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
     """Add the rows. `Mobility.distinctions` keeps the pods concerned in classes of their own."""
-    problem, rules = ctx.problem, move_spec.rules
+    problem, rules = ctx.problem, mobility.rules
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     class_of = {pod: c for c in problem.classes for pod in c.pods}
-    for limit in move_spec.retry_limits:
+    for limit in mobility.retry_limits:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
     for quota, growth, free in rules.allowances.quotas:
@@ -66,23 +66,23 @@ def encode_move_rules(ctx: Context, move_spec: Mobility) -> None:
         for i in pods:
             ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * moves)
     for pods in rules.sharers:
-        for one, other in pairwise(class_of[move_spec.successors[i]] for i in pods):
+        for one, other in pairwise(class_of[mobility.successors[i]] for i in pods):
             for node in np.flatnonzero(one.mask | other.mask).tolist():
                 ctx.model.add(
                     ctx.placed([one], [node]).expression() == ctx.placed([other], [node]).expression()
                 )
-    if not move_spec.admits:  # otherwise a nominated pod may be placed elsewhere
+    if not mobility.admits:  # otherwise a nominated pod may be placed elsewhere
         for node, priority in sorted(
             {(n, problem.cluster.pods[i].priority) for i, n in rules.nominees.items()}
         ):
-            _reserve(ctx, move_spec, node, priority)
+            _reserve(ctx, mobility, node, priority)
 
 
-def _reserve(ctx: Context, move_spec: Mobility, node: int, priority: int) -> None:
-    """Keep replacements up to a priority out of the capacity of the nominated pods from that priority up."""
+def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
+    """Reserve capacity for nominated pods of at least a priority, against replacements of at most it."""
     problem, cluster = ctx.problem, ctx.problem.cluster
     nominees = [
-        i for i, n in move_spec.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
+        i for i, n in mobility.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
     ]
     classes = [c for c in ctx.classes_on(node) if c.priority <= priority and c.bounded and not c.served]
     victims = problem.victims_on.get(node, ())
@@ -92,9 +92,9 @@ def _reserve(ctx: Context, move_spec: Mobility, node: int, priority: int) -> Non
         add_at_most(ctx.model, amounts, terms.variables, terms.uppers, max(int(free), 0))
 
 
-def add_floors(model: cp_model.CpModel, move_spec: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
+def add_floors(model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
     """Keep node groups at their minimum size, given a literal for each node that may become free."""
-    for nodes, upper in move_spec.floors:
+    for nodes, upper in mobility.floors:
         model.add(sum(free[n] for n in nodes if n in free) <= upper)
 
 
@@ -106,8 +106,8 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows for replacements, the move limit, and the tiers of the goal and of the moves."""
     problem = ctx.problem
-    move_spec = problem.mobility
-    assert move_spec is not None
+    mobility = problem.mobility
+    assert mobility is not None
     movable = movable_by_class(problem)
     for cls in problem.classes:
         moved = movable.get(cls.index, ())
@@ -118,12 +118,12 @@ def encode(ctx: Context) -> None:
             newly_placed = ctx.placed([cls]).extend(ctx.evicted(moved), -1)
             ctx.at_most(newly_placed, n_pending(problem, cls), name=f"comes[{label}]")
     all_moved = ctx.evicted(problem.victims)
-    if move_spec.most is not None:
-        ctx.at_most(all_moved, move_spec.most, name="limit[moves]")
-    encode_move_rules(ctx, move_spec)
-    _add_goal_tiers(ctx, move_spec, movable)
-    ctx.goal(tiers.MOVES, "min", all_moved, most=move_spec.most)
-    if move_spec.memory:
+    if mobility.most is not None:
+        ctx.at_most(all_moved, mobility.most, name="limit[moves]")
+    encode_move_rules(ctx, mobility)
+    _add_goal_tiers(ctx, mobility, movable)
+    ctx.goal(tiers.MOVES, "min", all_moved, most=mobility.most)
+    if mobility.memory:
         memory = problem.cluster.resources.index("memory")
         ctx.goal(
             tiers.MOVED_MEMORY, "min", all_moved.weighted([int(v.usage[memory]) for v in problem.victims])
@@ -131,7 +131,7 @@ def encode(ctx: Context) -> None:
 
 
 def movable_by_class(problem: Problem) -> dict[int, list[VictimClass]]:
-    """Class -> the victims whose successors are of it."""
+    """Return, by class index, the movable pods whose replacements belong to the class."""
 
     def find() -> dict[int, list[VictimClass]]:
         if problem.mobility is None:
@@ -146,13 +146,13 @@ def movable_by_class(problem: Problem) -> dict[int, list[VictimClass]]:
 
 
 def n_pending(problem: Problem, cls: PodClass) -> int:
-    """Count the pods of a class that wait in the input."""
+    """Count the pods of a class that are pending in the input, as opposed to replacements."""
     return cls.size - sum(v.size for v in movable_by_class(problem).get(cls.index, ()))
 
 
-def _add_goal_tiers(ctx: Context, move_spec: Mobility, movable: dict[int, list[VictimClass]]) -> None:
+def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[VictimClass]]) -> None:
     problem = ctx.problem
-    if move_spec.admits:
+    if mobility.admits:
         for level in problem.levels:
             classes = [c for c in problem.classes if c.priority == level]
             upper = sum(min(n_pending(problem, c), int(c.limit.sum())) for c in classes)
@@ -160,18 +160,18 @@ def _add_goal_tiers(ctx: Context, move_spec: Mobility, movable: dict[int, list[V
             for cls in classes:
                 newly_placed.extend(ctx.evicted(movable.get(cls.index, ())), -1)
             ctx.goal(tiers.scheduled(level), "max", newly_placed, least=0, most=upper)
-    if move_spec.goal in PREFERENCES:
-        PREFERENCES[move_spec.goal].encode(ctx)
-    elif move_spec.goal == tiers.SKEW:
+    if mobility.goal in PREFERENCES:
+        PREFERENCES[mobility.goal].encode(ctx)
+    elif mobility.goal == tiers.SKEW:
         skew_repair.encode(ctx)
-    elif move_spec.goal != "admit":
-        _free_nodes(ctx, move_spec)
+    elif mobility.goal != "admit":
+        _free_nodes(ctx, mobility)
 
 
-def _free_nodes(ctx: Context, move_spec: Mobility) -> None:
+def _free_nodes(ctx: Context, mobility: Mobility) -> None:
     cluster = ctx.problem.cluster
     free, price = Terms(), Terms()
-    for node in np.flatnonzero(~move_spec.kept).tolist():
+    for node in np.flatnonzero(~mobility.kept).tolist():
         literal = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # every purchase is paid for
             ctx.model.add(literal + ctx.bought[node] == 1)
@@ -184,13 +184,13 @@ def _free_nodes(ctx: Context, move_spec: Mobility) -> None:
             add_row(ctx.model, (1, upper), (ctx.counts[cls.index, node], literal), LOWEST, upper)
         _add_load_rows(ctx, node, victims, literal)
         free.add(literal, 1)
-        if move_spec.prices is not None:
-            price.add(literal, 1, -int(move_spec.prices[node]))
+        if mobility.prices is not None:
+            price.add(literal, 1, -int(mobility.prices[node]))
     add_floors(
-        ctx.model, move_spec, dict(zip(np.flatnonzero(~move_spec.kept).tolist(), free.variables, strict=True))
+        ctx.model, mobility, dict(zip(np.flatnonzero(~mobility.kept).tolist(), free.variables, strict=True))
     )
-    if move_spec.prices is not None:
-        price.constant = int(move_spec.prices.sum())
+    if mobility.prices is not None:
+        price.constant = int(mobility.prices.sum())
         ctx.goal(tiers.PRICE, "min", price)
     ctx.goal(tiers.FREE_NODES, "max", free)
 

@@ -41,7 +41,7 @@ name = names.NODE_VOLUME_LIMITS
 
 
 def applies(problem: Problem) -> bool:
-    """Whether a pending pod brings a volume of a driver with a limit."""
+    """Whether a pending pod uses a volume of a driver with a limit."""
     attachments = attachments_of(problem.cluster)
     return any(attachments.of(c.pod) for c in problem.classes)
 
@@ -109,12 +109,12 @@ class _DriverLimit:
         )
 
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
-        """Count a pod's volumes that are its own, and list the others."""
+        """Return the number of a pod's unshared volumes, and its shared volumes."""
         attachments = attachments_of(self.ctx.problem.cluster)
-        pod_volumes = attachments.brought(pod)
+        pod_volumes = attachments.of_pod(pod)
         n_exclusive = sum(
             count
-            for driver, plugin, count in pod_volumes.own
+            for driver, plugin, count in pod_volumes.exclusive
             if driver == self.driver and attachments.counts_on(plugin, self.node)
         )
         shared = [
@@ -189,7 +189,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     for cls, volumes in pod_volumes if unfiltered_classes else ():
         shared = {v.identity for v in volumes}
         before = [c for c in unfiltered_classes if any(v.identity in shared for v in attachments.of(c.pod))]
-        if before:  # its volume may be attached before it comes, without being counted
+        if before:  # an earlier pod may attach its volume without being counted
             yield Relation(cls, before)
     victim_volumes = [(v, attachments.of(v.pod)) for v in problem.victims if attachments.of(v.pod)]
     over_limit = {
@@ -212,7 +212,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
 
 
 def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:
-    """Whether a node attaches more of a driver than it may."""
+    """Whether a node already exceeds a driver's attachment limit."""
     state = problem.state.volumes
     limit = attachments_of(problem.cluster).limits[driver][node]
     return state is not None and bool(state.counts[driver][node] > limit)

@@ -185,7 +185,7 @@ def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
 
 
 def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
-    """Bound like gangs and all others that come to their nodes, in whole pods of the gangs."""
+    """Bound equivalent gangs together with other new pods on their nodes, in units of one member."""
     problem, cls = ctx.problem, members[0]
     nodes = np.flatnonzero(cls.mask).tolist()
     member_indices = {c.index for c in members}
@@ -252,7 +252,7 @@ def follow_running_members(
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the pending members of each group to its evictable ones, and those that leave together."""
+    """Couple the pending members of each group to its evictable ones, and those that leave together."""
     class_of = {p: v for v in problem.victims for p in v.pods}
     for unit in units(problem.cluster):
         classes = [cls for group in leaves_of(unit) for cls in classes_of(problem, group)]

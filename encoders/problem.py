@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import numpy as np
 
-from ..framework.rules.victim_levels import belonging_level
+from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
 
 if TYPE_CHECKING:
@@ -131,7 +131,7 @@ def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]
 class Problem:
     """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.
 
-    With `moving`, the `victims` are the movable pods, and the classes include their replacements.
+    With `mobility`, the `victims` are the movable pods, and the classes include their replacements.
 
     Attributes
     ----------
@@ -139,7 +139,7 @@ class Problem:
         Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
         DaemonSet pods.
     partial : bool
-        Whether some pending pods are left out. They may be the preemptors of any victim.
+        Whether some pending pods are omitted. They may be the preemptors of any victim.
     """
 
     cluster: Cluster
@@ -162,7 +162,7 @@ class Problem:
         return cast("T", self._memo[key])
 
     def restricted(self, classes: Iterable[PodClass], victims: Iterable[VictimClass]) -> Problem:
-        """Return the problem of some classes, in which only some victims may leave."""
+        """Return the subproblem of the given classes, in which only the given victims may be evicted."""
         new_classes = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
         new_victims = tuple(replace(v, index=k) for k, v in enumerate(victims))
         needed = self.devices is not None and any(
@@ -181,7 +181,7 @@ class Problem:
 
     def belongs_to(self, priority: int, guard: int | None = None) -> int | None:
         """Return the level at which a victim counts, given its guard if it violates; or None."""
-        return belonging_level(self.levels, priority, guard)
+        return charged_level(self.levels, priority, guard)
 
     @cached_property
     def units(self) -> dict[int, tuple[VictimClass, ...]]:

@@ -138,7 +138,7 @@ def _without_victims(problem: Problem) -> QuotaUsage:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the classes and victims below each quota that can bind."""
+    """Couple the classes and victims below each quota that can bind."""
     for node in binding_quotas(problem):
         below = list(node.subtree())
         yield Tie(

@@ -104,7 +104,7 @@ class SpreadGroup:
         return self._excluded_nodes.get(domain, ())
 
     def carriers_in(self, ctx: Context, domain: int, others: Sequence[SpreadGroup] = ()) -> Terms:
-        """New carriers that count for the selector, on the counting nodes of a domain; others' as well."""
+        """New matching carriers of this group and of `others`, on the counting nodes of a domain."""
         counted = {c.index: c for group in (self, *others) for c in group.counted_carriers}
         return ctx.placed(counted.values(), self.members(domain))
 
@@ -113,13 +113,13 @@ class SpreadGroup:
         return ctx.placed(self.matching.classes, self.members(domain))
 
     def running_in(self, ctx: Context, domain: int, *, after_evictions: bool) -> Terms:
-        """Running matching pods of a domain, without those that leave if `after_evictions`."""
+        """Running matching pods of a domain, optionally without the evicted ones."""
         victims = self._victims.get(domain, ())
         terms = Terms(constant=self._fixed.get(domain, 0) + sum(v.size for v in victims))
         return terms.extend(ctx.evicted(victims), -1) if after_evictions else terms
 
     def min_count_bound(self, totals: Sequence[Terms], n_existing: int | None = None) -> int:
-        """Bound the minimum over domains: by the least that one can reach, and by the pods there are for all.
+        """Bound the minimum count by each domain's maximum, and by the average number of pods.
 
         Parameters
         ----------
@@ -127,7 +127,7 @@ class SpreadGroup:
             The count in each domain: a constant plus a bounded number of newly scheduled pods. Domains that
             exist regardless of purchases come first.
         n_existing : int, optional
-            How many these are; all by default.
+            The number of domains that exist regardless of purchases; all by default.
         """
         n_existing = len(totals) if n_existing is None else n_existing
         n_pods = sum(t.constant for t in totals) + sum(c.size for c in self.matching.classes)
@@ -316,13 +316,13 @@ def _skew_rows(
 def couplings_of(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> Iterator[Tie]:
-    """Tie the carriers of each constraint to the classes and victims that it counts."""
+    """Couple the carriers of each constraint to the classes and victims that it counts."""
     for group in spread_groups(problem, constraints_of):
         yield Tie([*group.carriers, *group.matching.classes], group.matching.victims)
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the classes and victims of hard constraints."""
+    """Couple the classes and victims of hard constraints."""
     return couplings_of(problem, hard_constraints)
 
 

@@ -29,7 +29,7 @@ from ..framework.definitions import names
 from ..framework.volumes.claims import ANY_NODE, Unbound, claims_of
 from ..framework.volumes.pod_volumes import uses_of
 from ..framework.volumes.provisioning import provisioning
-from ..framework.volumes.unbound_volumes import Wish, offers_of
+from ..framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
 from ..models.disjoint_sets import DisjointSets
 from .family import Family, Relation, Tie
 from .terms import Terms
@@ -51,14 +51,14 @@ def applies(problem: Problem) -> bool:
 
 
 def open_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
-    """Return the claims of one member that take a volume or a node to have one made for."""
+    """Return the claims of one member that will be bound to a volume or provisioned."""
     return unbound_claims(problem, cls) if problem.cluster.profile(cls.pod).binds_volumes else []
 
 
 def unbound_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
-    """Return the claims of one member for which the filter looks for a volume, taken or not."""
+    """Return the claims of one member that the filter matches to volumes, even if it binds none."""
     claims = claims_of(problem.cluster).of(cls.pod)
-    if claims is None or claims.refusal or not problem.cluster.profile(cls.pod).filters(name):
+    if claims is None or claims.rejection_reason or not problem.cluster.profile(cls.pod).filters(name):
         return []
     return [claim for claim in claims.unbound if claim.selected == ANY_NODE and claim.reserved is None]
 
@@ -66,17 +66,17 @@ def unbound_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
 def encode(ctx: Context) -> None:
     """Add the flow of volumes to claims."""
     problem = ctx.problem
-    private: dict[int, Counter[Wish]] = {}
+    private: dict[int, Counter[VolumeRequirements]] = {}
     shared: dict[str, _SharedClaim] = {}
     for cls in problem.classes:
         for claim in open_claims(problem, cls):
             if claim.shared:
                 shared.setdefault(claim.key, _SharedClaim(claim, [])).users.append(cls)
             else:
-                private.setdefault(cls.index, Counter())[claim.wish] += 1
+                private.setdefault(cls.index, Counter())[claim.requirements] += 1
     all_requirements = [requirements for counter in private.values() for requirements in counter]
     cells = _VolumeCells(
-        ctx, dict.fromkeys([*all_requirements, *(item.claim.wish for item in shared.values())])
+        ctx, dict.fromkeys([*all_requirements, *(item.claim.requirements for item in shared.values())])
     )
     for requirements in dict.fromkeys(all_requirements):
         cells.serve(
@@ -103,10 +103,10 @@ class _SharedClaim:
 class _VolumeCells:
     """Volumes grouped by the nodes that reach them and the claims they match, with each cell's usage."""
 
-    def __init__(self, ctx: Context, all_requirements: dict[Wish, None]) -> None:
+    def __init__(self, ctx: Context, all_requirements: dict[VolumeRequirements, None]) -> None:
         self._ctx = ctx
-        self._volumes = offers_of(ctx.problem.cluster)
-        compatible: dict[int, tuple[int, list[Wish]]] = {}
+        self._volumes = unbound_volumes_of(ctx.problem.cluster)
+        compatible: dict[int, tuple[int, list[VolumeRequirements]]] = {}
         for requirements in all_requirements:
             for g, volumes in self._volumes.groups(requirements).items():
                 for v in volumes:
@@ -114,7 +114,7 @@ class _VolumeCells:
         sizes = Counter((g, tuple(matched)) for g, matched in compatible.values())
         self._groups = [g for g, _ in sizes]
         self._sizes = list(sizes.values())
-        self._compatible_cells: dict[Wish, list[int]] = {
+        self._compatible_cells: dict[VolumeRequirements, list[int]] = {
             requirements: [] for requirements in all_requirements
         }
         for q, (_, matched) in enumerate(sizes):
@@ -122,7 +122,7 @@ class _VolumeCells:
                 self._compatible_cells[requirements].append(q)
         self._usage = [Terms() for _ in sizes]
 
-    def serve(self, requirements: Wish, classes: list[tuple[PodClass, int]]) -> None:
+    def serve(self, requirements: VolumeRequirements, classes: list[tuple[PodClass, int]]) -> None:
         """Require existing volumes for the pods' claims on nodes where none can be provisioned."""
         ctx = self._ctx
         provisionable = provisioning(ctx.problem.cluster, requirements) == 0
@@ -149,9 +149,9 @@ class _VolumeCells:
     def share(self, item: _SharedClaim) -> None:
         """Require one volume for each claim of several pods."""
         ctx, claim = self._ctx, item.claim
-        provisionable = provisioning(ctx.problem.cluster, claim.wish) == 0
+        provisionable = provisioning(ctx.problem.cluster, claim.requirements) == 0
         chosen: dict[int, cp_model.IntVar] = {}
-        for q in self._compatible_cells[claim.wish]:
+        for q in self._compatible_cells[claim.requirements]:
             chosen[q] = ctx.model.new_bool_var(f"volume[{claim.key},{q}]")
             self._usage[q].add(chosen[q], 1)
         provisioned_on: dict[int, cp_model.IntVar] = {}
@@ -205,13 +205,13 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
 
 
 def _competing_classes(problem: Problem) -> list[list[PodClass]]:
-    """Divide the classes that may take volumes, or share unbound claims, into those that never meet."""
-    unbound = offers_of(problem.cluster)
+    """Group the classes that compete for a volume or share an unbound claim into components."""
+    unbound = unbound_volumes_of(problem.cluster)
     sets = DisjointSets(len(problem.classes))
     first: dict[object, int] = {}
     for cls in problem.classes:
         for claim in unbound_claims(problem, cls):
-            volumes = (v for members in unbound.groups(claim.wish).values() for v in members)
+            volumes = (v for members in unbound.groups(claim.requirements).values() for v in members)
             for item in (*volumes, *([claim.key] if claim.shared else ())):
                 sets.union(cls.index, first.setdefault(item, cls.index))
     components: dict[int, list[PodClass]] = {}
@@ -228,14 +228,14 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
     That holds where every node reaches one group of volumes, claims only differ in size, and no pod that
     takes a volume could do without: then taking the smallest that is large enough never harms a larger claim.
     """
-    unbound = offers_of(problem.cluster)
+    unbound = unbound_volumes_of(problem.cluster)
     claims = [claim for cls in classes for claim in open_claims(problem, cls)]
     if len(claims) < sum(len(unbound_claims(problem, cls)) for cls in classes):
-        return False  # a class that takes nothing comes before those that do
-    if any(claim.shared or not provisioning(problem.cluster, claim.wish).all() for claim in claims):
+        return False  # a class that binds no volume must precede those that do
+    if any(claim.shared or not provisioning(problem.cluster, claim.requirements).all() for claim in claims):
         return False
     compatible: dict[int, list[tuple[int, ...]]] = {}
-    for requirements in {claim.wish for claim in claims}:
+    for requirements in {claim.requirements for claim in claims}:
         for g, volumes in unbound.groups(requirements).items():
             compatible.setdefault(g, []).append(volumes)
     reached = np.zeros(problem.cluster.n_nodes, dtype=np.int64)

@@ -20,7 +20,7 @@ import numpy as np
 
 from ..framework.definitions import names
 from ..framework.volumes.disks import conflict
-from ..framework.volumes.pod_volumes import Uses, uses_of
+from ..framework.volumes.pod_volumes import VolumeUses, uses_of
 from ..framework.volumes.storage import storage_of
 from .family import Family, unfiltered
 
@@ -64,7 +64,7 @@ def _exclusive_claims(
     return users
 
 
-def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: Uses) -> None:
+def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) -> None:
     problem = ctx.problem
     disks = {c.index: uses.of(c.pod).disks for c in with_disks}
     fixed: dict[int, list[int]] = {}
@@ -97,7 +97,7 @@ def _require_eviction(ctx: Context, *, cls: PodClass, node: int, victim: VictimC
         ctx.model.add_implication(is_placed, ctx.all_gone(victim))
 
 
-def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: Uses) -> None:
+def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUses) -> None:
     problem = ctx.problem
     placed = ctx.placed(users)
     holders = {p for p in uses.users.get(key, ()) if any(u.key == key for u in uses.of(p).named_claims)}

@@ -22,7 +22,7 @@ from .volumes.signature import VolumeSignatures
 if TYPE_CHECKING:
     from collections.abc import Hashable
 
-# Pods between two reports of how many are classified.
+# The number of pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
 
 # Placeholder for the claims of a pod that has any.
@@ -90,7 +90,7 @@ def classify(cluster: Cluster, watch: ProgressListener = unwatched) -> None:
 
 
 class _Signatures:
-    """Numbers of signatures, known already of pods that were taken over and have no volumes and claims."""
+    """Numbers signatures. A pod reused from another cluster keeps its number unless it uses storage."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._table = cluster.readings.signatures

@@ -24,7 +24,7 @@ from ..framework.queue.clock import SECOND
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.rules.supported import require_supported
 from ..framework.workload.cycle import schedule_group
-from ..framework.workload.units import group_in_cycle, opening
+from ..framework.workload.units import group_in_cycle, initial_state
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGate
 from ..models.kubernetes.policy import PodDisruptionBudget
@@ -158,7 +158,7 @@ class Groups:
                     world.queue.fail(each)
             return None
         self._count(name)
-        state, ledger = opening(cluster), PdbTracker(cluster)
+        state, ledger = initial_state(cluster), PdbTracker(cluster)
         cycle = schedule_group(cluster, state, group, ledger)
         if cycle is None:
             return GroupDecision(name, tuple(items.values()), (), (), None)
@@ -186,7 +186,7 @@ class Groups:
             type="PodGroupScheduled",
             status="True" if cycle.placed else "False",
             reason=reason,
-            message=cycle.refusal,
+            message=cycle.rejection_reason,
         )
         return GroupDecision(name, tuple(items.values()), tuple(members), victims, condition)
 

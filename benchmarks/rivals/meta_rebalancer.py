@@ -35,7 +35,7 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
     """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
     round_ = move_round(snapshot, MoveWishes(goal="free-nodes"))
     mobility = round_.mobility
-    at = Placement(build_problem(round_.cluster, move_spec=mobility), 0)
+    at = Placement(build_problem(round_.cluster, mobility=mobility), 0)
     data = json.dumps({**_encode(at, mobility), "seconds": math.ceil(seconds)})
     with TemporaryDirectory() as folder:
         result, worker = Path(folder, "result.json"), Path(__file__).with_name("rebalancer_worker.py")

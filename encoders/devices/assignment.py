@@ -23,7 +23,7 @@ matching attributes:
 A kind with several values (KEP-5491) contributes to the part of each value.
 
 A request for all devices takes every matching exclusive device, and every matching shared device that is not
-full (`OptionalDevice`; `sums` defines full).
+full (`OptionalDevice`; `devices.capacity` defines full).
 
 Source: KEP-4381, KEP-4816, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 """
@@ -273,19 +273,19 @@ class _AssignmentBuilder:
         self._ctx.model.add_at_most_one(literals.values())
 
     def _values(self, constraint: Constraint) -> list[Attribute | None]:
-        """Return the values of an attribute among the devices that any covered want may have."""
+        """Return the values of an attribute among the devices that match any covered alternative."""
         values: dict[Attribute | None, None] = {}
         for request in self._spec.requests:
             for alternative in request.alternatives:
                 if constraint.covers(alternative):
                     for kind, _ in self._devices.options(alternative, self._node):
                         values.update(dict.fromkeys(_values(kind, constraint)))
-        # without any value the claim cannot be served here; one empty combination says so
+        # Without any value the claim cannot be allocated here, so return a value that no device has.
         return list(values) or [("", None)]
 
 
 def forbid_admin_reuse(ctx: Context, assignments: list[ClaimAssignment]) -> None:
-    """Exclude that one pod gets a device for `adminAccess` twice; its claims are allocated in their order.
+    """Prevent a pod from getting one device twice through `adminAccess`; claims are allocated in order.
 
     `adminAccess` ignores the allocations of other claims, but not its own, and a device allocated for it is
     not free for the claims that follow.

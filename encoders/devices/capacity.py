@@ -11,7 +11,7 @@ enough counters and capacity at its step:
 
 A request for all devices skips a shared device only if it is full, so the final state satisfies:
 
-    spared  ->  Σ capacity taken + capacity held before > capacity − requested amount
+    skipped ->  Σ capacity taken + capacity held before > capacity − requested amount
 
 Amounts are fractions; each row is scaled by their common denominator to stay exact. An overcommitted resource
 rejects only claims that request it.
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from .variables import DeviceVariables
 
 ScaledTerms = tuple[Terms, Fraction]
-"""A number of times an amount."""
+"""A count, and the amount that each unit of it consumes."""
 
 
 def add_device_capacities(ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
@@ -75,9 +75,9 @@ class _CapacityRows:
         ]
 
     def kinds(self) -> None:
-        """Take each device of its own at most once, and shares of one only while no claim has it whole.
+        """Allocate each exclusive device at most once, and no share of a device that is held exclusively.
 
-        A claim may have a shared device whole from the time before it was shared.
+        A claim may hold a shared device exclusively if it was allocated before the device became shared.
         """
         used: dict[int, Terms] = {}
         for device_count in checked(self._device_counts):
@@ -132,7 +132,7 @@ class _CapacityRows:
         ]
 
     def _skip_only_if_full(self, optional: OptionalDevice, others: Sequence[DeviceCount]) -> None:
-        """Allow that a device is spared only where other claims leave too little of some capacity of it."""
+        """Let a request skip a device only if other claims leave too little of one of its capacities."""
         reasons = Terms().extend(optional.count)
         for name, value in self._capacities(optional.kind.index).items():
             before = sum(
@@ -145,7 +145,7 @@ class _CapacityRows:
             terms = Terms()
             for count, amount in new:
                 terms.extend(count, -int(amount * scale))
-            # at least one unit too much to leave enough
+            # The other claims must exceed the remaining capacity by at least one unit.
             bound = -(int(max_usage * scale) + 1) - terms.constant
             add_at_most(self._ctx.model, terms.coefficients, terms.variables, terms.uppers, bound, when=full)
             reasons.add(full, 1)

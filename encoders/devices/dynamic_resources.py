@@ -3,8 +3,8 @@
     private claims of a class on a node        `encoders.devices.assignment` with y[c,n] pods
     common claims                              allocated for at most one node n: allocated[C,n]
         a user lands on m  ->  C is allocated and its devices are reached from m, or it keeps its old devices
-    released[C]  ->  every running pod that has C leaves, and of waiting ones it is one at most (then it may
-                     be deallocated, a free step)
+    released[C]  ->  every running consumer of C is evicted, and C has at most one pending consumer
+                     (it may then be deallocated, at no cost)
     total consumption of devices, capacities and counters: `encoders.devices.capacity`
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
@@ -218,7 +218,7 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
     devices = problem.devices
     if devices is None or not devices.index.needs_devices(cls.pod):
         return None
-    return devices.most(cls.pod, cls.limit)
+    return devices.max_pods(cls.pod, cls.limit)
 
 
 FAMILY = Family(

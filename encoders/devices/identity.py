@@ -45,13 +45,13 @@ def is_admin(spec: ClaimSpec) -> bool:
 
 
 def may_fail(devices: DeviceProblem, alternative: Alternative, node: int) -> bool:
-    """Whether a search for a want on a node may end in an error."""
+    """Whether the search for an alternative on a node may end in an error."""
     view = devices.index.inventory.view(node)
     return any(candidate.error is not None for candidate in candidates(view, alternative.selection))
 
 
 def may_break_constraint(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
-    """Whether a device that has to be among all may break a constraint: that is an error, no other choice."""
+    """Whether a request for all devices may break a constraint, which the allocator treats as an error."""
     alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
     for constraint in spec.constraints:
         covered = [alternative for alternative in alternatives if constraint.covers(alternative)]

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie all that need devices: pools may be reached from many nodes, and claims be shared."""
+    """Couple all pods that need devices, because pools may span nodes and claims may be shared."""
     index = device_index(problem.cluster)
     if index is not None:
         needing = [c for c in problem.classes if index.needs_devices(c.pod) or index.follows(c.pod)]
@@ -104,7 +104,7 @@ def _depends_on_usage(devices: DeviceProblem, alternative: Alternative, node: in
 
 
 def _depends_on_first_node(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
-    """Whether devices that other nodes reach, too, count for the node for which they were chosen."""
+    """Whether an allocation of multi-node devices depends on the node for which it is made."""
     alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
     matches = [
         (alternative, device)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ..problem import PodClass, Problem
     from .tree import DomainOption
 
-# Requests of one resource by which whole pods are counted in each domain, the largest first.
+# The number of distinct request sizes per resource, largest first, that get a rounding cut in each domain.
 _MAX_SIZES: Final = 12
 
 
@@ -43,7 +43,7 @@ class DomainCapacity:
     def add(
         self, nodes: Bools, placed: Sequence[PlacedPods], label: str, options: Sequence[DomainOption]
     ) -> None:
-        """Bound the pods placed on some nodes, bool[N], in total and for each claim to these nodes."""
+        """Bound the pods placed on some nodes, bool[N], in total and for each group that may choose them."""
         problem = self._problem
         free, slots = np.maximum(problem.most_free, 0)[:, nodes], np.maximum(problem.most_slots, 0)
         rows = [([int(pods.cls.bounded) for pods in placed], int(slots[nodes].sum()))]
@@ -70,7 +70,7 @@ class DomainCapacity:
     def _limit_by_choice(
         self, option: DomainOption, placed: Sequence[PlacedPods], amounts: list[int], bound: int, label: str
     ) -> None:
-        """Bound the usage of a claim's members by the capacity if the domain is theirs, else by 0."""
+        """Bound a group's usage by the domain's capacity if it chooses the domain, and otherwise by 0."""
         usage = Terms()
         for amount, pods in zip(amounts, placed, strict=True):
             if amount and pods.cls.pod in option.members:
@@ -84,7 +84,7 @@ class DomainCapacity:
     def _limit_devices(
         self, devices: DeviceProblem, nodes: Bools, placed: Sequence[PlacedPods], label: str
     ) -> None:
-        """Count devices over the domain: for each set that a want may have, all wants within it."""
+        """For each request's set of candidate devices, bound the demand of all requests within that set."""
         demand: dict[frozenset[int], Terms] = {}
         for pods in placed:
             for ids, count in _exact_requests(devices, pods.cls, nodes):
@@ -98,7 +98,7 @@ class DomainCapacity:
 
 
 def _exact_requests(devices: DeviceProblem, cls: PodClass, nodes: Bools) -> list[tuple[frozenset[int], int]]:
-    """Return the devices of the domain that each exact want of a class may have, and how many it takes."""
+    """Return the devices of the domain that match each exact request of a class, and its count."""
     requests: list[tuple[frozenset[int], int]] = []
     node_list = np.flatnonzero(nodes & cls.mask).tolist()
     for key in devices.private.get(cls.pod, ()):

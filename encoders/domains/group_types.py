@@ -110,7 +110,7 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
 
 
 class _Shapes:
-    """Numbers classes: equal for those that may trade places with each other in any plan."""
+    """Numbers classes so that those with equal numbers are interchangeable in any plan."""
 
     def __init__(self, problem: Problem, within: Bools) -> None:
         self._problem = problem

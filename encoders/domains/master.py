@@ -15,7 +15,7 @@ and for each domain D, over the domains d within it:
                                                                     that its members' profiles look at
     Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)     for every amount a that one of them asks
                                                                     for: only whole pods fit a node
-    Σ count·members[k,d] <= devices in D that a want, and every narrower want, may have
+    Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests
 
 `domains.tree` adds the constraints of trees. The node-level model (`pod_groups`, `composite_pod_groups`,
 `capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper bound on placed members,
@@ -148,7 +148,7 @@ class DomainMaster:
             DomainCapacity(self.problem, self.model).add(cell_of == cell, placed, f"cell-{cell}", ())
 
     def exclude(self, model: cp_model.CpModel, together: Sequence[tuple[int, int]]) -> None:
-        """Forbid, in a copy of the model, that groups like these are in these domains at the same time."""
+        """In a copy of the model, forbid this combination of group types and domains."""
         literals = []
         for (t, domain), n_groups in Counter((self._type_of[g], domain) for g, domain in together).items():
             count = self.counts[t, domain]
@@ -177,7 +177,7 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
 def _alternatives(problem: Problem) -> list[Bools]:
     """Return the alternative domains for all groups if an ancestor requires one; else the cluster.
 
-    Of several that are above all groups the topmost with a key decides.
+    If all groups have several common ancestors, the topmost one with a topology key decides.
     """
     cluster, classes_by_group = problem.cluster, pending_group_classes(problem)
     chains = [above(cluster, groups(cluster)[index]) for index in classes_by_group]

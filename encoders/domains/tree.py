@@ -67,7 +67,7 @@ def roots_of(problem: Problem) -> list[Composite]:
 
 
 def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]:
-    """Return where each CompositePodGroup may be, by number, if that is not one domain for all below it.
+    """Return the candidate domains of each CompositePodGroup that has a choice, by group index.
 
     Parameters
     ----------
@@ -128,8 +128,7 @@ class TreeRows:
         Parameters
         ----------
         counts : mapping
-            CompositePodGroup, by number, to the groups below that have it for the nearest one with a domain
-            to choose.
+            CompositePodGroup index to the groups for which it is the nearest ancestor that chooses a domain.
         scheduled : mapping
             CompositePodGroup, by number, to the types among its children.
         """

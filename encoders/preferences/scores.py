@@ -105,7 +105,7 @@ def _matches(ctx: Context, matching: Matching, nodes: Bools) -> Terms:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Tie the classes of soft constraints and terms as hard ones of the same kinds do."""
+    """Couple the classes of soft constraints and terms as hard ones of the same kinds do."""
     yield from spread_ties(problem, schedule_anyway)
     yield from affinity_ties(problem, preferred_affinity)
     yield from affinity_ties(problem, preferred_anti_affinity)

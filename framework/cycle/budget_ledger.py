@@ -3,9 +3,9 @@
 Guarded victims (KEP-4664) are charged immediately, because they go through the Eviction API. Other victims
 are deleted, and are charged at the end of the pass.
 
-kube-scheduler has no such limits, so greedy skips any preemption that would exceed one. A victim counts as
-violating if earlier victims exhausted one of its budgets. The others fit every budget, so this is an upper
-bound on the plan's violations. Source: docs/model.md, "Limits on evictions".
+kube-scheduler has no eviction limits (`EvictionAllowance`), so greedy skips any preemption that would exceed
+one. A victim counts as violating if earlier victims exhausted one of its budgets. The others fit every
+budget, so this is an upper bound on the plan's violations. Source: docs/model.md, "Limits on evictions".
 """
 
 from collections.abc import Iterable
@@ -78,7 +78,7 @@ class EvictionAllowance:
 
 
 class PdbTracker:
-    """The budgets of one round.
+    """Tracks the remaining disruptions of each PDB, and the eviction limits, in one round.
 
     Attributes
     ----------
@@ -109,7 +109,7 @@ class PdbTracker:
         return frozenset(self._paid)
 
     def charges(self, i: int) -> list[int]:
-        """Return the budgets that evicting pod i would use one of; none if it is paid for already. Shared."""
+        """Return the PDBs that evicting pod i would charge; none if it was already charged. Shared."""
         if i in self._paid:
             return []
         charged = self._charges.get(i)

@@ -12,7 +12,7 @@ import numpy as np
 from ..definitions.arrays import Bools, Ints
 from ..definitions.resources import block
 from ..plugins.base import NodeCapacity
-from ..plugins.node_resources_fit import Wanted
+from ..plugins.node_resources_fit import ResourceRequests
 from ..state.dirty_nodes import NEVER
 from .candidate_cost import OFFSET, CandidateCost
 from .importance import importance_of
@@ -40,7 +40,7 @@ class Attempt(NamedTuple):
     i : int
         The preemptor.
     pdb_tracker : PdbTracker
-    wanted : Wanted
+    requests : ResourceRequests
         The preemptor's requests.
     victims : PotentialVictims
         Of its priority, in this state.
@@ -51,7 +51,7 @@ class Attempt(NamedTuple):
     state: "State"
     i: int
     pdb_tracker: "PdbTracker"
-    wanted: Wanted
+    requests: ResourceRequests
     victims: PotentialVictims
     capacities: tuple[NodeCapacity, ...] = ()
 
@@ -133,7 +133,7 @@ class CapacityDryRunsByClass:
         A class that is `forcing` victims out has its own, so that it does not invalidate those of others. So
         does one with other capacities than resources.
         """
-        cluster, requests = attempt.state.cluster, attempt.wanted
+        cluster, requests = attempt.state.cluster, attempt.requests
         if attempt.i in attempt.state.nominated:
             return CapacityDryRuns(cluster.n_nodes)
         info = cluster.pods[attempt.i]
@@ -160,11 +160,11 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     victims : VictimList
         Those of the nodes that fit.
     """
-    requests, freed = attempt.wanted, attempt.victims.evictable_usage
+    requests, freed = attempt.requests, attempt.victims.evictable_usage
     listed = attempt.victims.on(nodes)
     pods, positions = listed.pods, listed.positions
     usage = np.ones((len(requests.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
-    usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[requests.at]
+    usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[requests.row_index]
     spare = spare_capacity(attempt, freed, nodes)
     for capacity in attempt.capacities:
         amounts = capacity.usage[pods][None]
@@ -193,15 +193,17 @@ def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: boo
     nominated : bool
         Whether the nominated pods take their share.
     """
-    state, requests = attempt.state, attempt.wanted
-    free = block(state.cluster.allocatable, requests.at, nodes) - block(state.requested, requests.at, nodes)
-    free += block(freed, requests.at, nodes)
+    state, requests = attempt.state, attempt.requests
+    free = block(state.cluster.allocatable, requests.row_index, nodes) - block(
+        state.requested, requests.row_index, nodes
+    )
+    free += block(freed, requests.row_index, nodes)
     slots = state.cluster.allowed_pods[nodes] - state.pod_count[nodes] + freed[-1].take(nodes)
     if nominated and state.nominated:
         expected = state.nominations.expected(attempt.i)
-        free -= block(expected.usage, requests.at, nodes)
+        free -= block(expected.usage, requests.row_index, nodes)
         slots -= expected.count[nodes]
-    return np.concatenate((free - requests.need, slots[None] - 1))
+    return np.concatenate((free - requests.demand, slots[None] - 1))
 
 
 def _prefix_sums(values: Ints) -> Ints:
@@ -212,7 +214,7 @@ def _prefix_sums(values: Ints) -> Ints:
 
 
 def _sum_by_position(values: Ints, positions: Ints, size: int) -> Ints:
-    """Add up values (int64[R, M]) by place, where `positions` ascends; exact, unlike bincount with weights."""
+    """Sum values (int64[R, M]) by ascending position; exact, unlike bincount with weights."""
     edges = _prefix_sums(values).take(positions.searchsorted(np.arange(size + 1)), axis=1)
     return edges[:, 1:] - edges[:, :-1]
 

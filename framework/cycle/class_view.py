@@ -27,14 +27,14 @@ _MAX_BYTES: Final = 2**26
 _BYTES_PER_NODE: Final = 17
 
 _LAST: Final = np.iinfo(np.int64).min
-"""Behind every node."""
+"""The rank of an infeasible node, below all others."""
 
 _MAX_SINGLE_NODES: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
 
 
 _MAX_RANKINGS: Final = 256
-"""So many rankings are cached; then all are dropped."""
+"""The maximum number of cached rankings; beyond it, all are dropped."""
 
 
 class StaticRanking(NamedTuple):
@@ -163,7 +163,7 @@ class ClassView:
         )
         self.key = (fixed.key, id(cycle.outside), self.error, *self.relative, *inputs) if shared else None
         self.order: Ints = self._base.copy()
-        # Of few nodes, plain numbers are faster than arrays, and views of memory give and take them.
+        # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
         self._base_view = self._base.data
         self._order_view = self.order.data
@@ -198,7 +198,7 @@ class ClassView:
         self.order[:] = _LAST
 
     def _refilter_static(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
-        """Ask them about a few nodes."""
+        """Rerun the static filters on a few nodes."""
         verdicts = [data for plugin, data in cycle.entries if plugin.scope is Scope.NODE]
         for n in nodes:
             outside = cycle.outside is not None and cycle.outside[n]
@@ -208,7 +208,7 @@ class ClassView:
     def refresh(
         self, cls: int, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
     ) -> None:
-        """Ask again about the nodes that have changed since the last time.
+        """Re-evaluate the nodes that have changed since the last call.
 
         Parameters
         ----------

@@ -13,7 +13,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..plugins.base import NodeCapacity
-from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
+from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from .candidate_cost import CandidateCost
 from .capacity_dry_runs import Attempt, spare_capacity
 from .group_victims import nodes_with_atomic_groups
@@ -31,7 +31,7 @@ _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 class Screening(NamedTuple):
-    """What all filters say about some nodes (K) once their lower-priority pods are gone.
+    """The result of all filters on some nodes (K) once their lower-priority pods are gone.
 
     Attributes
     ----------
@@ -151,20 +151,20 @@ class DryRuns:
         self.violations = runs.costs[0].take(nodes) * self.helps
 
     def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
-        """Return the least cost among some places that help (at least one), and which place it is."""
+        """Return the lowest cost among the candidates at some positions (at least one), and its position."""
         costs = self._runs.costs[:, self._nodes[places]]
         best = np.lexsort(costs[::-1])[0]
         return CandidateCost(*costs[:, best].tolist()), int(places[best])
 
 
-def requests_of(result: "FilterResult") -> Wanted | None:
+def requests_of(result: "FilterResult") -> ResourceRequests | None:
     """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
     cycle = result.cycle
     if cycle.rejected is not None or cycle.in_turn:
         return None
     for plugin, data in cycle.entries:
         if isinstance(plugin, NodeResourcesFit):
-            requests: Wanted = data
+            requests: ResourceRequests = data
             exact = plugin.cluster.dtype is not object and not any(requests.served)
             return requests if exact else None
     return None
@@ -189,7 +189,7 @@ def _by_other_filters(
     nodes: Ints,
     without: tuple[str, ...],
 ) -> Screening:
-    """Judge some nodes by all filters but NodeResourcesFit and those named in `without`."""
+    """Filter some nodes by all filters but NodeResourcesFit and those named in `without`."""
     cluster, relevant = state.cluster, framework.relevant_pods(result.cycle, without)
     pods, positions = relevant_victims(state, i, nodes, relevant)
     failed, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)

@@ -1,4 +1,4 @@
-"""Pods that fit on the same nodes, though each may have resource claims of its own."""
+"""Equivalent pods: those that fit on the same nodes, even if each has its own ResourceClaims."""
 
 from collections.abc import Hashable
 from typing import TYPE_CHECKING

@@ -74,11 +74,11 @@ def failure_keys(
 
 def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     """Return a bit mask of each node's shortages without its lower-priority pods; 0 if there are none."""
-    requests = attempt.wanted
+    requests = attempt.requests
     short = spare_capacity(attempt, attempt.victims.usage, nodes, nominated=nominated) < 0
-    oversized = (short[:-1] & (requests.need > attempt.state.cluster.allocatable[requests.at][:, nodes])).any(
-        axis=0
-    )
+    oversized = (
+        short[:-1] & (requests.demand > attempt.state.cluster.allocatable[requests.row_index][:, nodes])
+    ).any(axis=0)
     bits: Ints = (2 << np.arange(len(short))) @ short + oversized
     return bits
 

@@ -66,7 +66,8 @@ class FilterResult:
         if cycle.rejected is not None:
             self.codes[:] = cycle.rejected.code
         else:
-            # A row of codes by verdict for each filter; the negative values of `by` are the last rows.
+            # A row of codes by verdict for each filter; the negative values of `rejected_by` are the last
+            # rows.
             table = _code_table(tuple([plugin.codes for plugin, _ in cycle.entries]))
             self.codes[:] = table.take(rejected_by.astype(np.intp) * 256 + verdicts)
 

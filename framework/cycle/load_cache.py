@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 _MAX_ENTRIES: Final = 2**15
-"""So many answers are kept; then all are forgotten."""
+"""The maximum number of cached results; beyond it, all are dropped."""
 
 NodeResults = tuple[Bools, Ints]
 """For some nodes whether they pass, and their points; bool[K], int64[K]."""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ..definitions.status import SUCCESS, Status
 from ..plugins.base import FilterPlugin, StaticFilter
 from ..plugins.node_resources_fit import NodeResourcesFit
-from ..state.nominations import Beside
+from ..state.nominations import Nominees
 from .cycle_state import CycleState
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ class NodeFilter:
             if plugin.follows_pods:
                 self._moving.append((plugin, fork))
             elif not plugin.in_turn and not plugin.check(fork):
-                continue  # it passes whichever pods are there
+                continue  # it passes regardless of the node's pods
             self._forks.append((plugin, fork))
 
     def add(self, j: int) -> None:
@@ -54,10 +54,10 @@ class NodeFilter:
                 return plugin.status(fork, verdict)
         return SUCCESS
 
-    def run(self, nominated: Beside) -> Status:
+    def run(self, nominated: Nominees) -> Status:
         """Filter the node with the nominated pods on it, then without them; the first failure counts.
 
-        The second pass is there because a required affinity must not rest on a pod that may never arrive.
+        The second pass is needed because a required affinity must not depend on a pod that may never arrive.
         """
         if nominated.pods or nominated.empty:
             for j in nominated.pods:
@@ -71,7 +71,7 @@ class NodeFilter:
                 return status
         return self.check()
 
-    def passes(self, nominated: Beside) -> bool:
+    def passes(self, nominated: Nominees) -> bool:
         """Whether `run` succeeds."""
         if nominated.pods or nominated.empty:
             return self.run(nominated).ok

@@ -14,14 +14,14 @@ from numpy.typing import NDArray
 
 from ..definitions.arrays import Bools, Ints
 from ..plugins.base import LocalFilter
-from ..plugins.node_resources_fit import NodeResourcesFit, Wanted
-from ..state.nominations import Expected
+from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
+from ..state.nominations import NominatedUsage
 from .verdicts import OUTSIDE, PASSED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..state.nominations import Beside
+    from ..state.nominations import Nominees
     from ..state.state import State
     from .cycle_state import CycleState
 
@@ -114,20 +114,20 @@ class NominatedPods:
         self._cycle = cycle
         self._relevant = relevant
         self._expected = state.nominations.expected(i)
-        self._beside: Callable[[int], Beside] | None = None
+        self._beside: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._expected.count > 0
         self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
         self._positions: Ints = self.mixed.searchsorted(nodes)
         self.capacity_only[self.mixed] = False
         self._place = len(cycle.entries)
-        self._fit: tuple[NodeResourcesFit, Wanted] | None = None
+        self._fit: tuple[NodeResourcesFit, ResourceRequests] | None = None
         for place, (plugin, data) in enumerate(cycle.entries):
             if isinstance(plugin, NodeResourcesFit):
                 self._place, self._fit = place, (plugin, data)
 
     def full(self, state: "State", passed: Bools) -> Ints:
-        """Return those of the nodes in `capacity_only` that pass without nominated pods only, of some (bool[N])."""
+        """Return the `capacity_only` nodes in `passed` (bool[N]) that nominated pods make too full."""
         nodes: Ints = np.flatnonzero(self.capacity_only & passed)
         full: Ints = nodes[self._fit_verdicts(state, nodes) != 0]
         return full
@@ -157,7 +157,7 @@ class NominatedPods:
         rejected_by[nodes[full]] = self._place
         verdicts[nodes[full]] = new_verdicts[full]
         # Statuses are written later, when other pods may be nominated.
-        self._expected = Expected(self._expected.usage.copy(), self._expected.count.copy())
+        self._expected = NominatedUsage(self._expected.usage.copy(), self._expected.count.copy())
         inside = rejected_by[self.mixed] != OUTSIDE
         mixed_verdicts = self.filter_mixed(state)
         if mixed_verdicts is None:
@@ -196,7 +196,7 @@ class NominatedPods:
         return NodeVerdicts(rejected_by, verdicts)
 
     def fill(self, place: int, fork: Any, n: int) -> None:
-        """Add the nominated pods of a node that they close to a filter's fork of it.
+        """Add a node's nominated pods to a filter's fork, if they caused the node's rejection.
 
         Parameters
         ----------
@@ -223,4 +223,4 @@ class NominatedPods:
         if self._fit is None or not nodes.size:
             return np.zeros(len(nodes), dtype=np.uint8)
         plugin, requests = self._fit
-        return plugin.judge_beside(requests, state, nodes, self._expected)
+        return plugin.filter_with_nominees(requests, state, nodes, self._expected)

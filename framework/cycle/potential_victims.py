@@ -35,7 +35,7 @@ class VictimList:
     pods, positions : int64[M]
         The pods, and the place of each one's node among the nodes.
     violates : bool[M]
-        Whose eviction would break a PDB, were they all evicted.
+        Whether each eviction would violate a PDB if all these pods were evicted.
     """
 
     pods: Ints
@@ -67,7 +67,7 @@ class PotentialVictims:
         self.usage: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=np.int64)
         self.evictable_usage: Ints = np.zeros_like(self.usage)
         self.versions: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
-        # A row for each node: `_sizes` pods, of which the first `_breaking` would break a PDB.
+        # A row for each node: `_sizes` pods, of which the first `_n_violating` would break a PDB.
         self._pods: Ints = np.zeros((cluster.n_nodes, 0), dtype=np.int64)
         self._sizes: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
         self._n_violating: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)

@@ -15,7 +15,7 @@ _PLACEHOLDER: Final = object()
 
 
 class CachedPreFilter:
-    """One class of pods.
+    """The cached PreFilter results of one class of pods.
 
     Parameters
     ----------
@@ -50,7 +50,7 @@ class CachedPreFilter:
         Parameters
         ----------
         variable_data : mapping
-            Data by plugin, of those of `stateful` that did not skip.
+            Data by plugin, of the `stateful` plugins that did not skip.
         """
         names = tuple(variable_data)
         pattern = self._patterns.get(names)

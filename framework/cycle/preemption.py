@@ -44,7 +44,7 @@ NO_VICTIMS: Final = Status(
     Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, ("No preemption victims found for incoming pod",)
 )
 GUARDED: Final = "node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {guard}"
-"""Why less important pods stay all the same (KEP-4664): the lowest of the guards that are not reached."""
+"""Why lower-priority pods cannot be evicted (KEP-4664), with the lowest guard that the preemptor misses."""
 NEVER: Final = "not eligible due to preemptionPolicy=Never."
 QUEUED: Final = "left to the pod's queueing system."
 WAITING: Final = "not eligible due to a terminating pod on the nominated node."
@@ -155,7 +155,7 @@ def preempt(
     min_candidates = max(
         cluster.n_nodes * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
     )
-    size = min_candidates + min_candidates // 8  # nodes at once: often enough, and not many more than that
+    size = min_candidates + min_candidates // 8  # the batch size: usually enough, with little waste
     best: tuple[CandidateCost, Candidate | int] | None = None
     n_candidates, has_clean_candidate = 0, False
     for start in range(0, len(promising), size):
@@ -214,7 +214,7 @@ def preempt(
 def _stop_position(
     helps: Bools, violations: Ints, n_candidates: int, *, has_clean_candidate: bool, min_candidates: int
 ) -> int | None:
-    """Return after how many of some nodes there are enough candidates, one without violations among them.
+    """Return how many nodes it takes to find enough candidates, including one without violations.
 
     Parameters
     ----------
@@ -222,7 +222,7 @@ def _stop_position(
     violations : int64[K]
         How many budgets each candidate's victims break.
     n_candidates : int
-        How many candidates there are already; `has_clean_candidate` says whether one of them is without violations.
+        The number of earlier candidates; `has_clean_candidate` is true if one violates no PDB.
     """
     if n_candidates + len(helps) < min_candidates:
         return None

@@ -7,7 +7,7 @@ KEP-4664 for the guard.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ..rules.eviction_limits import spared
+from ..rules.eviction_limits import never_evict_mask
 from ..rules.queue_preemption import victim_class
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ def protected(
     From the least important up, a guarded pod may be evicted only while each of its budgets has allowance
     left after the earlier potential victims. Pods that a queueing system may preempt are left to it.
     """
-    never_evict = spared(cluster)
+    never_evict = never_evict_mask(cluster)
     protected_pods: set[int] = (
         set() if never_evict is None else {j for j in lower if never_evict[j] and not state.terminating[j]}
     )

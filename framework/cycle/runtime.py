@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 _MAX_RELEVANT_PODS: Final = 2**21
-"""The number of pods that `Framework.matters` caches over all classes; then all are forgotten."""
+"""The number of pods that `Framework.relevant_pods` caches over all classes before it is cleared."""
 
 
 class Framework:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class StaticMasks:
-    """The nodes by class of pods, found once for all that only differ in their resource claims.
+    """The feasible nodes of each pod class, shared by classes that differ only in their ResourceClaims.
 
     Parameters
     ----------
@@ -61,7 +61,7 @@ class StaticMasks:
         self._pool = ArrayPool()
 
     def _passed(self, i: int) -> Bools:
-        """Return where pod i passes, if no plugin refuses it wherever it goes."""
+        """Return the nodes on which pod i passes, assuming that no plugin rejects it outright."""
         claimless_class = self._cluster.pods[i].but_claims
         mask = self._by_claimless_class.get(claimless_class)
         if mask is None:

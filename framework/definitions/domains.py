@@ -106,7 +106,7 @@ class Domains:
         return int(np.count_nonzero(found))
 
     def exists(self, where: Bools) -> Bools:
-        """Say which domains have at least one of the nodes; bool[size]."""
+        """Return which domains have at least one of the nodes; bool[size]."""
         found = np.zeros(self.size + 1, dtype=np.bool_)
         found[self._bins[where]] = True
         return found[: self.size]

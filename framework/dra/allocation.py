@@ -182,7 +182,7 @@ def _single_node_selector(node: str) -> NodeSelector:
 
 
 def node_selector_for(devices: Iterable[Device], node: str) -> NodeSelector | None:
-    """Say from which nodes devices are reached: the node of a local one, else all of their own conditions.
+    """Return from which nodes devices are reached: the node of a local one, else all of their own conditions.
 
     `node` is the name of the one for which they were chosen.
     """

@@ -32,7 +32,7 @@ NEVER: Final = -1
 
 
 class AllocatorResult(NamedTuple):
-    """The allocator's answer on one node.
+    """The allocator's result on one node.
 
     Attributes
     ----------
@@ -53,7 +53,7 @@ class AllocatorResult(NamedTuple):
 
 
 class AllocationCache:
-    """The answers to some claims, by node.
+    """The allocator's results for some claims, cached by node.
 
     Parameters
     ----------
@@ -87,7 +87,7 @@ class AllocationCache:
         moment = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
         result = self._results[n]
         if result is None or self._moments[n] != moment:
-            result = self._results[n] = self.ask(claims, n)
+            result = self._results[n] = self.run_allocator(claims, n)
             self._verdicts[n] = result.verdict
             self._moments[n] = moment
         return result
@@ -114,8 +114,8 @@ class AllocationCache:
                 exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
         return exhausted
 
-    def ask(self, claims: "ClaimState", n: int) -> AllocatorResult:
-        """Ask the allocator about node n; the answer is not kept."""
+    def run_allocator(self, claims: "ClaimState", n: int) -> AllocatorResult:
+        """Run the allocator on node n, without caching the result."""
         if self._inventory.error:
             return AllocatorResult(ERROR, error=AllocatorError(self._inventory.error))
         try:

@@ -25,9 +25,9 @@ def candidates(view: View, selection: Selection | None) -> tuple[DeviceCandidate
     """Return the candidates of a selection; none for a class that does not exist."""
     if selection is None:
         return ()
-    matches: tuple[DeviceCandidate, ...] | None = view.found.get(selection.number)
+    matches: tuple[DeviceCandidate, ...] | None = view.cache.get(selection.number)
     if matches is None:
-        matches = view.found[selection.number] = tuple(_scan(view, selection))
+        matches = view.cache[selection.number] = tuple(_scan(view, selection))
     return matches
 
 

@@ -3,7 +3,7 @@
 The checker reads the API objects directly and shares only the CEL runtime and result types with the
 allocator, so each catches the other's errors.
 
-For each new allocation it checks requests, selectors, taints, constraints and node access. `checker_sums`
+For each new allocation it checks requests, selectors, taints, constraints and node access. `checker_capacity`
 checks devices, capacities and counters across all allocations.
 """
 

@@ -1,4 +1,4 @@
-"""The checker's sums: each device once unless it may be shared, capacities, counters."""
+"""The checker's capacity rules: exclusive use of devices, shared capacities and counters."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -115,7 +115,10 @@ def _capacity_faults(served: PublishedDevice, shares: Sequence[DeviceResult]) ->
         total = sum((dict(result.consumed).get(name, Fraction(0)) for result in shares), Fraction(0))
         if total > capacity.value:
             available, consumed = format_quantity(capacity.value), format_quantity(total)
-            yield f"device {'/'.join(served.id)}: {consumed} of {name} consumed, but the capacity is {available}"
+            yield (
+                f"device {'/'.join(served.id)}: {consumed} of {name} consumed, "
+                f"but the capacity is {available}"
+            )
 
 
 def _counter_faults(slices: Sequence[api.ResourceSlice], allocated: set[Id], fresh: set[Id]) -> Iterator[str]:

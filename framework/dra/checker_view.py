@@ -110,7 +110,7 @@ class ServedDevices:
         return class_ is not None and self._selects((*class_.spec.selectors, *request.selectors), served)
 
     def tolerated(self, request: AnyRequest, served: PublishedDevice) -> bool:
-        """Whether a request puts up with all taints of a device."""
+        """Whether a request tolerates all taints of a device."""
         if not self._tainting:
             return True
         taints = [*served.device.taints, *(r.spec.taint for r in self._rules if self._tainted(r, served))]

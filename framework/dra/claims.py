@@ -36,7 +36,7 @@ class Alternative:
     selection : Selection or None
         None if the class does not exist.
     all_devices : bool
-        Whether it wants every device that matches.
+        Whether it requests every device that matches.
     count : int
         How many otherwise.
     admin : bool
@@ -85,7 +85,7 @@ class Request:
 
 @dataclass(slots=True, eq=False)
 class Constraint:
-    """An attribute that the devices of some wants must share, or differ in if `distinct`.
+    """An attribute that the devices of some requests must share, or differ in if `distinct`.
 
     Attributes
     ----------
@@ -100,7 +100,7 @@ class Constraint:
     requests: frozenset[str]
 
     def covers(self, alternative: Alternative) -> bool:
-        """Whether the devices of a want count."""
+        """Whether the constraint applies to an alternative's devices."""
         return not self.requests or not self.requests.isdisjoint(alternative.names)
 
 
@@ -114,7 +114,7 @@ class ClaimSpec:
         Equal for equal claims.
     constraint_error : AllocatorError or None
         The error for an empty or feature-gated constraint.
-    found : dict
+    cache : dict
         A cache of derived data.
     """
 
@@ -122,7 +122,7 @@ class ClaimSpec:
     requests: tuple[Request, ...]
     constraints: tuple[Constraint, ...]
     constraint_error: AllocatorError | None
-    found: dict[Any, Any] = field(default_factory=dict)
+    cache: dict[Any, Any] = field(default_factory=dict)
 
 
 class ClaimSpecs:

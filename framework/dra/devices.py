@@ -109,7 +109,7 @@ class Device:
     counters : tuple of (int, Fraction)
         Its consumption of each counter (`Counters`).
     barred : bool
-        Whether it needs a gate that is off, and counts among all devices all the same.
+        Whether it needs a disabled gate. It still counts in a request for all devices.
     hidden : bool
         Whether it binds under conditions, and that gate is off: no request takes it.
     taints : tuple of DeviceTaint
@@ -173,11 +173,11 @@ class View:
         One of these nodes.
     tolerant : bool
         Whether invalid pools are skipped; otherwise reaching one is an error.
-    found : dict
+    cache : dict
         A cache of derived data.
     """
 
     pools: tuple[Pool, ...]
     node: int
     tolerant: bool
-    found: dict[Any, Any] = field(default_factory=dict)
+    cache: dict[Any, Any] = field(default_factory=dict)

@@ -60,7 +60,7 @@ def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
 
 @cached(Dependency.NODES)
 def offered(cluster: "Cluster", resource: str) -> Bools:
-    """Say which nodes offer a resource themselves; bool[N], shared."""
+    """Return which nodes offer a resource themselves; bool[N], shared."""
     minimum = 0 if cluster.release.empty_offers else 1
     amounts = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
     return np.array([amount >= minimum for amount in amounts], dtype=np.bool_)

@@ -250,7 +250,7 @@ class DeviceIndex:
         return list(consumers.items())
 
     def accessible_nodes(self, allocation: Allocation) -> Bools | None:
-        """Say from which nodes an allocation's devices are reached; bool[N], None for all."""
+        """Return from which nodes an allocation's devices are reached; bool[N], None for all."""
         if allocation.failed:
             return np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         if allocation.selector is None:

@@ -119,7 +119,7 @@ class Inventory:
         return Slice(number, item.name, spec, nodes, scope)
 
     def _node_mask(self, item: api.ResourceSliceSpec | api.Device, where: str) -> Bools | None:
-        """Say which nodes a slice or a device names; bool[N], None for all."""
+        """Return which nodes a slice or a device names; bool[N], None for all."""
         if not item.node_name and item.all_nodes:
             return None
         if not item.node_name and item.node_selector is not None:

@@ -5,10 +5,11 @@ is available while total consumption is within each capacity. Every choice consu
 only once.
 
 Some releases leak counters (`losses`): a device that passes the counter check but fails a taint or constraint
-keeps them for the rest of the search. The trial reproduces this.
+keeps them for the rest of the search. `PartialAllocation` reproduces this.
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters).
 
+`ClaimConstraints` checks a claim's constraints incrementally during backtracking.
 An attribute may have several values (KEP-5491): devices match if all share a value, and are distinct if no
 two do.
 
@@ -38,7 +39,7 @@ class ConstraintTracker:
         self._values: list[frozenset[Attribute]] = []
 
     def covers(self, alternative: Alternative) -> bool:
-        """Whether the devices of a want count."""
+        """Whether the constraint applies to an alternative's devices."""
         return self._constraint.covers(alternative)
 
     def add(self, device: Device) -> bool:
@@ -54,7 +55,7 @@ class ConstraintTracker:
         return allowed
 
     def pop(self) -> None:
-        """Take the last device out."""
+        """Remove the last device."""
         self._values.pop()
 
 
@@ -67,7 +68,7 @@ class ClaimConstraints:
         self._all = [ConstraintTracker(constraint) for constraint in spec.constraints]
 
     def add(self, alternative: Alternative, device: Device) -> bool:
-        """Add a device to every constraint that covers its want, or to none if any rejects it."""
+        """Add a device to every constraint that covers its request, or to none if any rejects it."""
         added: list[ConstraintTracker] = []
         for tracker in self._all:
             if not tracker.covers(alternative):
@@ -80,7 +81,7 @@ class ClaimConstraints:
         return True
 
     def pop(self, alternative: Alternative) -> None:
-        """Take the last device of a want out."""
+        """Remove the last device of an alternative."""
         for tracker in self._all:
             if tracker.covers(alternative):
                 tracker.pop()
@@ -163,7 +164,7 @@ class PartialAllocation:
         return not claims and not self._usage.in_use(device.identity)
 
     def has_capacity(self, alternative: Alternative, device: Device) -> bool:
-        """Whether the device has the capacities that a want requests, with enough of each left."""
+        """Whether the device has the capacities that an alternative requests, with enough of each left."""
         if not device.shared and not alternative.capacity_requests:
             return True
         amounts = alternative.consumption(device)

@@ -84,9 +84,9 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
     if shape is None:
         return None
     key = (shape, repeated)
-    if key not in spec.found:
-        spec.found[key] = _read(view, spec, repeated=repeated)
-    shares: Shares | None = spec.found[key]
+    if key not in spec.cache:
+        spec.cache[key] = _read(view, spec, repeated=repeated)
+    shares: Shares | None = spec.cache[key]
     return shares
 
 
@@ -98,12 +98,12 @@ class _Devices(NamedTuple):
 
     @classmethod
     def of(cls, view: "View") -> "_Devices":
-        entry: _Devices | None = view.found.get("devices in order")
+        entry: _Devices | None = view.cache.get("devices in order")
         if entry is None:
             devices = tuple(device for pool in view.pools for device in pool.devices)
             plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
             shape = tuple((d.content, d.stock, d.barred, d.hidden, d.taints) for d in devices)
-            entry = view.found["devices in order"] = cls(devices, shape if plain else None)
+            entry = view.cache["devices in order"] = cls(devices, shape if plain else None)
         return entry
 
 
@@ -139,7 +139,7 @@ def _read(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
 
 
 def _share(alternative: Alternative, place: int, device: "Device") -> Share | None:
-    """Return a want's consumption of a plain device; None if the device cannot serve it."""
+    """Return an alternative's consumption of a plain device; None if the device cannot serve it."""
     consumed = alternative.consumption(device)
     if consumed is None or device.barred or not tolerated(device.taints, alternative.tolerations):
         return None

@@ -21,7 +21,7 @@ class PodClaim(NamedTuple):
 
 
 class ClaimProblem(Exception):
-    """Why a pod has to wait for its claims, in upstream's words."""
+    """Why a pod has to wait for its claims, with upstream's message."""
 
 
 class PodClaims:

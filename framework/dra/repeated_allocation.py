@@ -81,7 +81,7 @@ class RepeatedAllocation:
         for allocation in served:
             scratch.allocate(_SERVED, allocation)
         while len(served) < target:
-            result = self._cache.ask(scratch, n) if served else self._cache.on_node(claims, n)
+            result = self._cache.run_allocator(scratch, n) if served else self._cache.on_node(claims, n)
             if result.verdict == ERROR:
                 return False
             if result.verdict != FITS:

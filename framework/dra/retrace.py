@@ -24,7 +24,7 @@ def retrace(
     n: int,
     allocations: Sequence[tuple[ClaimSpec, Allocation]],
 ) -> str:
-    """Say why the allocator cannot have chosen these devices; empty if it can.
+    """Return why the allocator cannot have chosen these devices; empty if it can.
 
     Parameters
     ----------
@@ -112,8 +112,8 @@ class _Retracer:
         return ""
 
     def _devices(self) -> Mapping[DeviceId, Device]:
-        devices: dict[DeviceId, Device] | None = self._view.found.get("by id")
+        devices: dict[DeviceId, Device] | None = self._view.cache.get("by id")
         if devices is None:
             devices = {device.id: device for pool in self._view.pools for device in pool.devices}
-            self._view.found["by id"] = devices
+            self._view.cache["by id"] = devices
         return devices

@@ -6,8 +6,8 @@ ordered by pool, slice and device. It returns the first complete allocation, whi
 Two symmetric branches are pruned without changing the result: permutations of one request's devices, and
 devices equivalent to one that already failed.
 
-Releases differ in two points (`AllocatorOptions`): whether a request may have several shares of one device, and whether
-counters are lost on the way (`partial_allocation`).
+Releases differ in two points (`AllocatorOptions`): whether a request may have several shares of one device,
+and whether counters are lost on the way (`partial_allocation`).
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocator_experimental.go) and 1.36.2
 (allocator_incubating.go).
@@ -47,7 +47,7 @@ class InvalidPoolsError(Exception):
 
 
 class AllocatorOptions(NamedTuple):
-    """How a release searches; see `Release`.  Without one: by the documented rules."""
+    """The allocator's behaviour in a release; see `Release`. The defaults follow the documented rules."""
 
     repeated_shares: bool = False
     lost_counters: bool = False
@@ -95,7 +95,7 @@ def allocate(
         If the attempt ends in an error.
     SearchTimeout
         If the search takes too long.
-    FaultyPools
+    InvalidPoolsError
         If there is no answer, and invalid pools were passed over.
     """
     plain = plain_shares(view, specs, repeated=options.repeated_shares)
@@ -151,7 +151,7 @@ class _DeviceSearch:
         return None
 
     def _look_ahead(self) -> None:
-        """Find how many devices each want needs, and the errors that need no search."""
+        """Find how many devices each alternative needs, and the errors that need no search."""
         for c, spec in enumerate(self._specs):
             needs: list[int] = []
             for request in spec.requests:

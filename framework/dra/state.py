@@ -173,7 +173,7 @@ class ClaimState:
         other._index = index  # noqa: SLF001 (another of this class)
         return other
 
-    # -- what is taken (`partial_allocation.Usage`) --
+    # -- device usage (`partial_allocation.Usage`) --
 
     def in_use(self, identity: int) -> bool:
         """Whether a device belongs to a claim alone."""

@@ -21,7 +21,7 @@ def repels(taint: api.DeviceTaint) -> bool:
 
 
 def tolerates(toleration: api.DeviceToleration, taint: api.DeviceTaint) -> bool:
-    """Whether a toleration puts up with a taint."""
+    """Whether a toleration matches a taint."""
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key and toleration.key != taint.key:
@@ -30,7 +30,7 @@ def tolerates(toleration: api.DeviceToleration, taint: api.DeviceTaint) -> bool:
 
 
 def tolerated(taints: Iterable[api.DeviceTaint], tolerations: tuple[api.DeviceToleration, ...]) -> bool:
-    """Whether every taint is put up with."""
+    """Whether all taints are tolerated."""
     return all(any(tolerates(t, taint) for t in tolerations) for taint in taints)
 
 

@@ -49,13 +49,13 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 # The inputs that affect how a pod is parsed, besides the pod, the time, services and controllers
-# (`_reads_alike`).
+# (`_parses_equally`).
 _PARSE_INPUTS: Final = ("feature_gates", "kube_version", "configuration")
 
 # Scores multiply an amount by 100; sums and products of amounts below this stay inside 64 bits.
 _EXACT_IN_64_BITS: Final = 2**55
 
-# Pods between two reports of how many are read.
+# The number of pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
 
 
@@ -169,7 +169,7 @@ class Cluster:
             yield pod, node
 
     def _parses_equally(self, other: "Cluster") -> bool:
-        """Whether both read a pod in the same way, but for the time."""
+        """Whether both clusters parse a pod in the same way, except for the time."""
         snapshot, other_snapshot = self.snapshot, other.snapshot
         return (
             all(getattr(snapshot, name) is getattr(other_snapshot, name) for name in _PARSE_INPUTS)
@@ -211,7 +211,7 @@ class Cluster:
                 continue
             pod = without_gated_fields(source, self.gates)
             spec = pod.spec
-            requests.append(parse_cache.wanted.of(pod, on_node=node >= 0))
+            requests.append(parse_cache.requests.of(pod, on_node=node >= 0))
             labels = pod.metadata.labels
             infos.append(
                 PodInfo(

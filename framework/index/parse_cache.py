@@ -33,7 +33,7 @@ class ParseCache:
     ----------
     pods, nodes : dict
         The parsed values, by object identity.
-    wanted : RequestsIndex
+    requests : RequestsIndex
     signatures : dict
         Pods' signatures (`index.signature`), numbered. A number means the same to all clusters that share the
         table, which have the same resources.
@@ -44,11 +44,11 @@ class ParseCache:
         self.nodes: dict[int, tuple[Node, Mapping[str, int]]] = {}
         self._pods_before = {} if before is None else before.pods
         self._nodes_before = {} if before is None else before.nodes
-        self.wanted = RequestsIndex(gates)
+        self.requests = RequestsIndex(gates)
         self.signatures: dict[Hashable, int] = {}
         self.resources: tuple[str, ...] = ()
-        if before is not None and len(before.wanted) <= _MAX_ENTRIES:
-            self.wanted = before.wanted
+        if before is not None and len(before.requests) <= _MAX_ENTRIES:
+            self.requests = before.requests
         if before is not None:
             self.signatures, self.resources = before.signatures, before.resources
 
@@ -68,7 +68,7 @@ class ParseCache:
         return entry[1]
 
     def begin_signatures(self, resources: tuple[str, ...]) -> bool:
-        """Whether the signatures taken over are forgotten, since they are about other resources."""
+        """Drop the inherited signatures if they refer to other resources; return whether they were."""
         forgotten = resources != self.resources
         if forgotten:
             self.signatures, self.resources = {}, resources

@@ -54,7 +54,7 @@ class PodInfo:
     unit : int
         The count class: equal for pods with equal `label_cls`, affinity terms and host ports.
     signature : int
-        Equal for pods that differ in nothing but `unit` to any filter and score (`Readings.signatures`).
+        Equal for pods that differ in nothing but `unit` to any filter and score (`ParseCache.signatures`).
     terminating, preempted : bool
         In the input: being deleted; and that because of preemption.
     start : datetime

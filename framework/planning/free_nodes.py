@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 MAX_MOVES: Final = 2000
-"""Pods that are tried at most: those on the nodes with the fewest."""
+"""The maximum number of pods to try, starting with the nodes that have the fewest."""
 
 
 class FreeNodes(NamedTuple):
@@ -85,7 +85,7 @@ def free_nodes(snapshot: Snapshot, max_pods: int = MAX_MOVES) -> FreeNodes:
     index = {cluster.pod_index[old]: cluster.pod_index[new] for old, new in replacements.replacement.items()}
     emptying = _NodeEmptier(_MovablePods(cluster), index)
     emptied, moves = emptying.run([cluster.node_index[name] for name in names])
-    return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.at_most(), moves, cluster)
+    return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.upper_bound(), moves, cluster)
 
 
 class _MovablePods:
@@ -94,9 +94,9 @@ class _MovablePods:
     Attributes
     ----------
     by_node : mapping
-        They, by their node.
+        The movable pods of each node.
     pinned : Bools
-        Nodes that a pod keeps.
+        Nodes that cannot be emptied.
     free : Bools
     """
 
@@ -132,7 +132,7 @@ class _MovablePods:
         ]
         return sorted(nodes, key=lambda node: (len(self.by_node[node]), node))
 
-    def at_most(self) -> int:
+    def upper_bound(self) -> int:
         """Return an upper bound on the further nodes that can be emptied.
 
         The other nodes must hold all movable pods. Each contributes its capacity less its immovable pods, or
@@ -161,7 +161,7 @@ def _total_usage(cluster: Cluster, pods: Sequence[int]) -> Ints:
 
 
 def _min_nodes(capacity: Ints, amount: int) -> int:
-    """Return how many of the largest have the amount together."""
+    """Return the fewest nodes whose capacities add up to an amount."""
     if amount <= 0:
         return 0
     return int(np.searchsorted(np.cumsum(np.sort(capacity)[::-1]), amount)) + 1
@@ -182,7 +182,7 @@ def _suits_first_fit(cluster: Cluster, i: int) -> bool:
 
 
 class _NodeEmptier:
-    """The re-placing.
+    """Empties nodes by placing the replacements of their pods elsewhere.
 
     Parameters
     ----------

@@ -74,20 +74,20 @@ def check_factories(
     RegistryError
         For a plugin that is registered in part.
     """
-    made = {PRE_FILTER, FILTER, PRE_SCORE, SCORE}
-    wanted = [entry.name for entry in plugins.values() if made & entry.points]
-    agree("FACTORIES", factories, wanted, "filters or scores")
-    for name in wanted:
+    plugin_points = {PRE_FILTER, FILTER, PRE_SCORE, SCORE}
+    required = [entry.name for entry in plugins.values() if plugin_points & entry.points]
+    agree("FACTORIES", factories, required, "filters or scores")
+    for name in required:
         factory, points = factories[name], plugins[name].points - plugins[name].idle
         if factory.name != name:
             raise RegistryError(f"FACTORIES: {name} creates a plugin named {factory.name}")
-        for kind, own, what in (
+        for kind, kind_points, what in (
             (FilterPlugin, {PRE_FILTER, FILTER}, "filter"),
             (ScorePlugin, {PRE_SCORE, SCORE}, "score"),
         ):
-            if issubclass(factory, kind) != bool(points & own):
-                can, says = ("cannot", "it does") if points & own else ("can", "it does not")
-                raise RegistryError(f"FACTORIES: {name} {can} {what}, but its entry in PLUGINS says {says}")
+            if issubclass(factory, kind) != bool(points & kind_points):
+                can, claim = ("cannot", "it does") if points & kind_points else ("can", "it does not")
+                raise RegistryError(f"FACTORIES: {name} {can} {what}, but its entry in PLUGINS says {claim}")
 
 
 check_factories(PLUGINS, FACTORIES)

@@ -46,10 +46,10 @@ DELETED: Final = "deletion of ResourceClaim completed"
 NO_STATE: Final = "not found"
 """The error in which PostFilter ends where another plugin refused the pod before this one's PreFilter."""
 
-MOST_ALTERNATIVES: Final = 8
+MAX_ALTERNATIVES: Final = 8
 """The most subrequests of a `firstAvailable` (FirstAvailableDeviceRequestMaxSize); the first one's score."""
 
-MOST_CONSUMERS: Final = 256
+MAX_CONSUMERS: Final = 256
 """Pods and pod groups for which a claim can be reserved."""
 
 _ELSEWHERE: Final = 2
@@ -65,7 +65,7 @@ _REASONS: Final = {
 
 
 @dataclass(slots=True, eq=False)
-class _Pod:
+class _PodClaimsState:
     """The PreFilter state of a pod.
 
     Attributes
@@ -78,7 +78,7 @@ class _Pod:
         The resources that devices serve where a node does not offer them.
     stale : str
         The claim that an earlier attempt left for these; empty for none.
-    answers : list of (bool[N], AllocationCache or None)
+    caches : list of (bool[N], AllocationCache or None)
         The nodes, grouped by which of these they offer themselves, with the allocator's results for each
         group; None if there is nothing to allocate.
     """
@@ -88,14 +88,14 @@ class _Pod:
     bound: list[tuple[str, Bools | None]]
     extended: tuple[str, ...]
     stale: str
-    answers: list[tuple[Bools, AllocationCache | None]]
+    caches: list[tuple[Bools, AllocationCache | None]]
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
     """A node; adding or removing pods has no effect."""
 
-    pod: _Pod
+    pod: _PodClaimsState
     state: "State"
     node: int
 
@@ -130,9 +130,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         self._index = device_index(cluster)
         if self._index is not None and any(self._index.requests_devices(i) for i in cluster.pending):
             _ = self._index.specs  # report a selector that does not compile before any output
-        self._answers: dict[tuple[int, ...], AllocationCache] = {}
+        self._caches: dict[tuple[int, ...], AllocationCache] = {}
         self._repeats: dict[AllocationCache, RepeatedAllocation] = {}
-        self._everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
+        self._all_nodes = np.ones(cluster.n_nodes, dtype=np.bool_)
 
     # -- before the nodes --
 
@@ -140,7 +140,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Whether the pod has no claims, and requests no resource that devices may serve."""
         return self._index is None or not self._index.requests_devices(i)
 
-    def pre_filter(self, state: "State", i: int) -> _Pod | Status | None:
+    def pre_filter(self, state: "State", i: int) -> _PodClaimsState | Status | None:
         """Look at the pod's claims; skips a pod without any."""
         index = self._index
         if index is None or state.claims is None or not index.requests_devices(i):
@@ -148,24 +148,24 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         try:
             keys = [claim.key for claim in index.claims_of(i)]
         except ClaimProblem as problem:
-            return self._refuse(str(problem))
+            return self._reject(str(problem))
         extended = requested(self.cluster, i)
         if not keys and not extended:
             return None
         free: list[str] = []
         bound: list[tuple[str, Bools | None]] = []
         for key in keys:
-            refusal = self._refuse_claim(state.claims, key, i)
-            if refusal is not None:
-                return refusal
+            rejection = self._claim_rejection(state.claims, key, i)
+            if rejection is not None:
+                return rejection
             allocation = state.claims.allocations.get(key)
             if allocation is None:
                 free.append(key)
             else:
                 bound.append((key, index.accessible_nodes(allocation)))
         stale = self._stale(state.claims, i, extended)
-        answers = self._divide(index, i, [index.spec(key) for key in free], extended)
-        return _Pod(i, tuple(free), bound, extended, stale, answers)
+        caches = self._split_by_offered(index, i, [index.spec(key) for key in free], extended)
+        return _PodClaimsState(i, tuple(free), bound, extended, stale, caches)
 
     def refuses(self, i: int) -> bool:
         """Whether the pod waits for claims that do not exist."""
@@ -175,15 +175,15 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return True
         return False
 
-    def _refuse(self, reason: str) -> Status:
+    def _reject(self, reason: str) -> Status:
         return Status(Code.UNRESOLVABLE, self.name, (reason,))
 
-    def _refuse_claim(self, claims: "ClaimState", key: str, i: int) -> Status | None:
+    def _claim_rejection(self, claims: "ClaimState", key: str, i: int) -> Status | None:
         """Return a claim's node-independent problem, or None."""
         assert self._index is not None
         consumers = claims.reserved.get(key, frozenset())
-        if len(consumers) >= MOST_CONSUMERS and i not in consumers:
-            return self._refuse(REASON_IN_USE)
+        if len(consumers) >= MAX_CONSUMERS and i not in consumers:
+            return self._reject(REASON_IN_USE)
         allocation = claims.allocations.get(key)
         if allocation is not None:
             selector = allocation.selector
@@ -195,11 +195,12 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         for request in self._index.spec(key).requests:
             if request.prioritized and not self.cluster.gates.enabled("DRAPrioritizedList"):
                 text = "has subrequests, but the DRAPrioritizedList feature is disabled"
-                return self._refuse(f"resource claim {key}, request {request.name}: {text}")
+                return self._reject(f"resource claim {key}, request {request.name}: {text}")
             for alternative in request.alternatives:
                 if alternative.selection is None:
-                    return self._refuse(
-                        f"request {alternative.result}: device class {alternative.device_class} does not exist"
+                    return self._reject(
+                        f"request {alternative.result}: "
+                        f"device class {alternative.device_class} does not exist"
                     )
         return None
 
@@ -212,11 +213,11 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     # -- the nodes --
 
-    def filter_all(self, data: _Pod, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
+    def filter_all(self, data: _PodClaimsState, state: "State", i: int) -> Verdicts:
+        """Return every node's verdict."""
         return self.filter_passed(data, state, i, np.ones(self.cluster.n_nodes, dtype=np.bool_))
 
-    def filter_passed(self, data: _Pod, state: "State", i: int, passed: Bools) -> Verdicts:
+    def filter_passed(self, data: _PodClaimsState, state: "State", i: int, passed: Bools) -> Verdicts:
         """Filter the nodes that passed all other plugins; the allocator skips the rest."""
         assert state.claims is not None
         if data.stale:
@@ -225,33 +226,33 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         for _, reached in data.bound:
             if reached is not None:
                 verdicts[~reached] = _ELSEWHERE
-        for nodes, answers in data.answers:
-            if answers is not None:
-                allocator_verdicts = answers.verdicts(state.claims, passed & nodes)
+        for nodes, cache in data.caches:
+            if cache is not None:
+                allocator_verdicts = cache.verdicts(state.claims, passed & nodes)
                 np.copyto(verdicts, allocator_verdicts, where=nodes & (allocator_verdicts != FITS))
         return verdicts
 
-    def fork(self, data: _Pod, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _PodClaimsState, state: "State", i: int, n: int) -> _Fork:
         """Return the node."""
         return _Fork(data, state, n)
 
     def check(self, fork: _Fork) -> int:
         """Filter the node; an allocation failure is reported before unreachable claims."""
-        verdict = self._answer(fork.pod, fork.state, fork.node).verdict
+        verdict = self._result(fork.pod, fork.state, fork.node).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
     def permits(self, fork: _Fork) -> int:
         """Check whether the claims can be allocated on the node, even if the search would miss it."""
-        verdict = self._answer(fork.pod, fork.state, fork.node, permitted=True).verdict
+        verdict = self._result(fork.pod, fork.state, fork.node, permitted=True).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say why."""
+        """Return the reason for a verdict."""
         if verdict == ERROR:
-            answer = self._answer(fork.pod, fork.state, fork.node)
-            if answer.verdict != ERROR:
-                answer = self._answer(fork.pod, fork.state, fork.node, permitted=True)
-            return (self._error(fork.pod, answer),)
+            result = self._result(fork.pod, fork.state, fork.node)
+            if result.verdict != ERROR:
+                result = self._result(fork.pod, fork.state, fork.node, permitted=True)
+            return (self._error(fork.pod, result),)
         if verdict == NO_FIT and fork.pod.stale:
             return (REASON_STALE,)
         return (_REASONS[verdict],)
@@ -265,86 +266,90 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 )
                 for key in self._unreachable(fork.pod, fork.node)
             )
-        wanted = [*fork.pod.free, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
-        text = f"not enough free devices on this node for {', '.join(wanted)}"
-        if not wanted:
+        unallocated = [*fork.pod.free, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
+        text = f"not enough free devices on this node for {', '.join(unallocated)}"
+        if not unallocated:
             return ()
-        return (Missing("devices", text, facts={"claims": wanted}), *self._exhausted(fork))
+        return (Missing("devices", text, facts={"claims": unallocated}), *self._exhausted(fork))
 
     def _exhausted(self, fork: _Fork) -> Iterator[Missing]:
         """Yield the counters that alone keep the pod's claims from the node."""
         assert fork.state.claims is not None
-        answers = next(answers for nodes, answers in fork.pod.answers if nodes[fork.node])
-        if answers is None or not self._index or not self._index.inventory.counters.values:
+        cache = next(cache for nodes, cache in fork.pod.caches if nodes[fork.node])
+        if cache is None or not self._index or not self._index.inventory.counters.values:
             return
-        for label, value, left in answers.exhausted(fork.state.claims, fork.node):
+        for label, value, left in cache.exhausted(fork.state.claims, fork.node):
             text = f"counter {label} has {format_quantity(left)} of {format_quantity(value)} left: too little"
             facts = {"counter": label, "left": format_quantity(left), "value": format_quantity(value)}
             yield Missing("counter", text, facts=facts)
 
-    def _unreachable(self, data: _Pod, n: int) -> list[str]:
+    def _unreachable(self, data: _PodClaimsState, n: int) -> list[str]:
         """Return the allocated claims whose devices node n does not reach."""
         return [key for key, nodes in data.bound if nodes is not None and not nodes[n]]
 
-    def _answer(self, data: _Pod, state: "State", n: int, *, permitted: bool = False) -> AllocatorResult:
+    def _result(
+        self, data: _PodClaimsState, state: "State", n: int, *, permitted: bool = False
+    ) -> AllocatorResult:
         """Return the allocator's result for node n, or the result that its rules permit."""
         if data.stale:
             return AllocatorResult(NO_FIT)
         assert state.claims is not None
-        answers = next(answers for nodes, answers in data.answers if nodes[n])
-        if answers is None:
+        cache = next(cache for nodes, cache in data.caches if nodes[n])
+        if cache is None:
             return AllocatorResult(FITS)
-        return (answers.permitted if permitted else answers).on_node(state.claims, n)
+        return (cache.permitted if permitted else cache).on_node(state.claims, n)
 
-    def _error(self, data: _Pod, answer: AllocatorResult) -> str:
+    def _error(self, data: _PodClaimsState, result: AllocatorResult) -> str:
         """Return the error for an allocator result."""
-        assert answer.error is not None
+        assert result.error is not None
         keys = (*data.free, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
-        return answer.error.message(keys[answer.claim])
+        return result.error.message(keys[result.claim])
 
-    def _divide(
+    def _split_by_offered(
         self, index: DeviceIndex, i: int, specs: Sequence[ClaimSpec], extended: Sequence[str]
     ) -> list[tuple[Bools, AllocationCache | None]]:
         """Find the allocator's results for each group of nodes that offer the same extended resources."""
-        divided: list[tuple[Bools, tuple[str, ...]]] = [(self._everywhere, ())]
+        divided: list[tuple[Bools, tuple[str, ...]]] = [(self._all_nodes, ())]
         for resource in extended:
-            own = offered(self.cluster, resource)
+            is_offered = offered(self.cluster, resource)
             divided = [
                 part
                 for nodes, missing in divided
-                for part in ((nodes & own, missing), (nodes & ~own, (*missing, resource)))
+                for part in ((nodes & is_offered, missing), (nodes & ~is_offered, (*missing, resource)))
             ]
         classes, pod = mapped_resources(self.cluster), self.cluster.pods[i].pod
-        found: list[tuple[Bools, AllocationCache | None]] = []
+        caches: list[tuple[Bools, AllocationCache | None]] = []
         for nodes, missing in divided:
-            made = (
+            extended_specs = (
                 [index.specs.of(claim_for(pod, {name: classes[name] for name in missing}))] if missing else []
             )
-            found.append((nodes, self._answers_to(index, (*specs, *made))))
-        return found
+            caches.append((nodes, self._cache_for(index, (*specs, *extended_specs))))
+        return caches
 
-    def _answers_to(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> AllocationCache | None:
+    def _cache_for(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> AllocationCache | None:
         """Return the results for some claims, shared by all pods with equal requests."""
         if not specs:
             return None
         key = tuple(spec.number for spec in specs)
-        found = self._answers.get(key)
-        if found is None:
+        cache = self._caches.get(key)
+        if cache is None:
             release = self.cluster.release
             loses = release.lost_counters and bool(index.inventory.counters.values)
-            manner = AllocatorOptions(release.repeated_shares, loses)
-            found = self._answers[key] = AllocationCache(index.inventory, specs, manner)
-        return found
+            options = AllocatorOptions(release.repeated_shares, loses)
+            cache = self._caches[key] = AllocationCache(index.inventory, specs, options)
+        return cache
 
-    def repeats(self, data: _Pod) -> RepeatedAllocation | None:
+    def repeats(self, data: _PodClaimsState) -> RepeatedAllocation | None:
         """Return how many copies of the pod's claims find devices; None unless all its claims are free."""
-        answers = data.answers[0][1]
-        if data.bound or data.extended or answers is None or self._index is None:
+        allocation_cache = data.caches[0][1]
+        if data.bound or data.extended or allocation_cache is None or self._index is None:
             return None
-        found = self._repeats.get(answers)
-        if found is None:
-            found = self._repeats[answers] = RepeatedAllocation(answers, self._index.inventory.pools_of_nodes)
-        return found
+        repeated = self._repeats.get(allocation_cache)
+        if repeated is None:
+            repeated = self._repeats[allocation_cache] = RepeatedAllocation(
+                allocation_cache, self._index.inventory.pools_of_nodes
+            )
+        return repeated
 
     # -- the nodes that passed --
 
@@ -352,14 +357,14 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Whether the pod has claims, or requests a resource that devices may serve."""
         return not self.is_settled(i)
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> _Pod | tuple[()]:
+    def pre_score(self, state: "State", i: int, nodes: Ints) -> _PodClaimsState | tuple[()]:
         """Return the PreFilter state; a pod without claims has none, but is still scored."""
         data = self.pre_filter(state, i)
-        return data if isinstance(data, _Pod) else ()
+        return data if isinstance(data, _PodClaimsState) else ()
 
-    def score(self, data: _Pod | tuple[()], state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: _PodClaimsState | tuple[()], state: "State", i: int, nodes: Ints) -> Ints:
         """Sum the scores of the allocated alternatives; earlier alternatives score higher."""
-        if not isinstance(data, _Pod) or self._index is None or state.claims is None:
+        if not isinstance(data, _PodClaimsState) or self._index is None or state.claims is None:
             return np.zeros(len(nodes), dtype=np.int64)
         specs = [self._index.spec(key) for key in data.free]
         fixed = sum(
@@ -370,42 +375,44 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         )
         if not any(request.prioritized for spec in specs for request in spec.requests):
             return np.full(len(nodes), fixed, dtype=np.int64)
-        found = [
+        scores = [
             sum(
                 _claim_score(spec, [pick.alternative.result for pick in picks])
-                for spec, picks in zip(specs, self._answer(data, state, n).picks, strict=False)
+                for spec, picks in zip(specs, self._result(data, state, n).picks, strict=False)
             )
             for n in nodes.tolist()
         ]
-        return fixed + np.array(found, dtype=np.int64)
+        return fixed + np.array(scores, dtype=np.int64)
 
-    def normalize(self, data: _Pod | tuple[()], scores: Ints) -> Ints:
+    def normalize(self, data: _PodClaimsState | tuple[()], scores: Ints) -> Ints:
         """Scale so that the best node has 100."""
         return default_normalize(scores)
 
     # -- afterwards --
 
-    def reserve(self, data: _Pod, state: "State", i: int, n: int) -> dict[str, Allocation]:
+    def reserve(self, data: _PodClaimsState, state: "State", i: int, n: int) -> dict[str, Allocation]:
         """Return the allocations that pod i brings along to node n, by claim.
 
         If the search finds none, as for a node that no cycle chose, these are the devices that the rules
         permit.
         """
-        answer = self._answer(data, state, n)
-        if answer.verdict:
-            answer = self._answer(data, state, n, permitted=True)
+        result = self._result(data, state, n)
+        if result.verdict:
+            result = self._result(data, state, n, permitted=True)
         name = self.cluster.node_names[n]
         keys = (*data.free, f"{self.cluster.pods[i].key}-extended-resources")
-        return {key: write(key, picks, name) for key, picks in zip(keys, answer.picks, strict=False)}
+        return {key: write(key, picks, name) for key, picks in zip(keys, result.picks, strict=False)}
 
-    def post_filter(self, data: _Pod, state: "State", i: int, rejected: Sequence[int]) -> FreedClaim:
+    def post_filter(
+        self, data: _PodClaimsState, state: "State", i: int, rejected: Sequence[int]
+    ) -> FreedClaim:
         """Find a claim to reallocate: one that blocks pod i and has no other consumer.
 
         Of several the first in the pod's order; upstream takes any.
 
         Parameters
         ----------
-        data : _Pod
+        data : _PodClaimsState
         state : State
         i : int
         rejected : sequence of int
@@ -419,7 +426,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         blamed = {
             key
             for n in rejected
-            if not self._answer(data, state, n).verdict
+            if not self._result(data, state, n).verdict
             for key in self._unreachable(data, n)
         }
         for key, _ in data.bound:
@@ -431,7 +438,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 def _claim_score(spec: ClaimSpec, allocated: Sequence[str]) -> int:
     """Return the score of one claim, given the requests that were allocated (`request/alternative`)."""
     return sum(
-        MOST_ALTERNATIVES - place
+        MAX_ALTERNATIVES - place
         for request in spec.requests
         if request.prioritized
         for place, alternative in enumerate(request.alternatives)

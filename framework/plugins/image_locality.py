@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 _MIB: Final = 1024 * 1024
-_LEAST: Final = 23 * _MIB
-_MOST_PER_CONTAINER: Final = 1000 * _MIB
+_MIN_BYTES: Final = 23 * _MIB
+_MAX_BYTES_PER_CONTAINER: Final = 1000 * _MIB
 
 
 class ImageLocality(ScorePlugin):
@@ -48,9 +48,9 @@ class ImageLocality(ScorePlugin):
         for image in images:
             holders, size = scaled_sizes(self.cluster)[image]
             total[holders] += size
-        most = _MOST_PER_CONTAINER * count
-        clamped: Ints = np.minimum(np.maximum(total[nodes], _LEAST), max(most, _LEAST))
-        return MAX_NODE_SCORE * (clamped - _LEAST) // max(most - _LEAST, 1)
+        max_bytes = _MAX_BYTES_PER_CONTAINER * count
+        clamped: Ints = np.minimum(np.maximum(total[nodes], _MIN_BYTES), max(max_bytes, _MIN_BYTES))
+        return MAX_NODE_SCORE * (clamped - _MIN_BYTES) // max(max_bytes - _MIN_BYTES, 1)
 
 
 @cached(Dependency.NODES)
@@ -60,14 +60,14 @@ def scaled_sizes(cluster: "Cluster") -> dict[str, tuple[Ints, int]]:
     The size of a name is the one on the first node that has it.
     """
     sizes: dict[str, int] = {}
-    where: dict[str, list[int]] = {}
+    nodes_by_image: dict[str, list[int]] = {}
     for n, node in enumerate(cluster.nodes):
         for name in {name for image in node.status.images for name in image.names}:
-            where.setdefault(name, []).append(n)
+            nodes_by_image.setdefault(name, []).append(n)
         for image in node.status.images:
             for name in image.names:
                 sizes.setdefault(name, image.size_bytes)
     return {
-        name: (np.array(there, dtype=np.int64), int(float(sizes[name]) * (len(there) / cluster.n_nodes)))
-        for name, there in where.items()
+        name: (np.array(nodes, dtype=np.int64), int(float(sizes[name]) * (len(nodes) / cluster.n_nodes)))
+        for name, nodes in nodes_by_image.items()
     }

@@ -24,7 +24,7 @@ from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.shortfalls import Missing, label_of, named, selected
 from ..rules.affinity import matches_all, matches_incoming
-from ..rules.affinity_groups import Kind, groups_about, term_matcher
+from ..rules.affinity_groups import TermKind, matching_term_groups, term_matcher
 from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
@@ -57,9 +57,9 @@ class _Rules:
 
     existing: list[_Rule]
     keys: list[Domains]
-    together: _Rule | None
+    affinity: _Rule | None
     self_match: bool
-    apart: list[_Rule]
+    anti_affinity: list[_Rule]
 
 
 @dataclass(slots=True, eq=False)
@@ -68,9 +68,9 @@ class _Counts:
 
     rules: _Rules
     existing: list[Ints]
-    together: list[Ints]
+    affinity: list[Ints]
     found: int
-    apart: list[Ints]
+    anti_affinity: list[Ints]
 
 
 @dataclass(slots=True, eq=False)
@@ -80,8 +80,8 @@ class _Fork:
     counts: _Counts
     node: int
     existing: list[int]
-    apart: list[int]
-    together: int = 0
+    anti_affinity: list[int]
+    affinity: int = 0
 
 
 @dataclass(slots=True, eq=False)
@@ -91,7 +91,7 @@ class _Preference:
     per_key: dict[str, Ints] = field(default_factory=dict)
 
 
-_Wish = tuple[Domains, Matcher, int]
+_PreferredTerm = tuple[Domains, Matcher, int]
 """A preferred term: its domains, the pods that count, and the weight of each (negative: repel)."""
 
 
@@ -111,7 +111,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         super().__init__(cluster, args)
         self._args = cast("InterPodAffinityArgs", args)
         self._by_class: dict[int, _Rules | None] = {}
-        self._preferences_by_class: dict[int, list[_Wish]] = {}
+        self._preferences_by_class: dict[int, list[_PreferredTerm]] = {}
 
     def _rules(self, i: int) -> _Rules | None:
         cls = self.cluster.pods[i].but_claims
@@ -129,42 +129,46 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         if rules is None:
             return None
         existing = [_count(state, rule) for rule in rules.existing]
-        if not rules.keys and not rules.apart and not any(counts.any() for counts in existing):
+        if not rules.keys and not rules.anti_affinity and not any(counts.any() for counts in existing):
             return None
-        together: list[Ints] = []
-        if rules.together is not None:
-            together = [state.tally(rules.together.matcher, domains.bins) for domains in rules.keys]
+        affinity: list[Ints] = []
+        if rules.affinity is not None:
+            affinity = [state.tally(rules.affinity.matcher, domains.bins) for domains in rules.keys]
         return _Counts(
             rules=rules,
             existing=existing,
-            together=together,
-            found=sum(int(counts.sum()) for counts in together),
-            apart=[_count(state, rule) for rule in rules.apart],
+            affinity=affinity,
+            found=sum(int(counts.sum()) for counts in affinity),
+            anti_affinity=[_count(state, rule) for rule in rules.anti_affinity],
         )
 
     def filter_all(self, data: _Counts, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
-        return _judge(data, slice(None), self.cluster.n_nodes, lambda _: 0)
+        """Return every node's verdict."""
+        return _verdicts(data, slice(None), self.cluster.n_nodes, lambda _: 0)
 
     def judge_after(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Judge some nodes after the change."""
+        """Filter some nodes after the change."""
         units = self.cluster.unit_of[pods]
 
         def added(rule: _Rule) -> Ints:
             weights = by * rule.matcher.weights_of(units)
             return np.bincount(at, weights=weights, minlength=len(nodes)).astype(np.int64)
 
-        return _judge(data, nodes, len(nodes), added)
+        return _verdicts(data, nodes, len(nodes), added)
 
     def fork(self, data: _Counts, state: "State", i: int, n: int) -> _Fork:
         """Return the node with no change yet."""
-        return _Fork(data, n, [0] * len(data.existing), [0] * len(data.apart))
+        return _Fork(data, n, [0] * len(data.existing), [0] * len(data.anti_affinity))
 
     def concerned(self, data: _Counts) -> Ints:
-        """Say which pods one of the counts is about."""
+        """Return which pods one of the counts is about."""
         rules = data.rules
-        about = [*rules.existing, *rules.apart, *([] if rules.together is None else [rules.together])]
-        return np.concatenate([self.cluster.matched_pods(rule.matcher) for rule in about])
+        all_rules = [
+            *rules.existing,
+            *rules.anti_affinity,
+            *([] if rules.affinity is None else [rules.affinity]),
+        ]
+        return np.concatenate([self.cluster.matched_pods(rule.matcher) for rule in all_rules])
 
     def add(self, fork: _Fork, j: int) -> None:
         """Count pod j."""
@@ -179,27 +183,29 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         rules = fork.counts.rules
         for k, rule in enumerate(rules.existing):
             fork.existing[k] += by * rule.matcher.by_unit.get(unit, 0)
-        for k, rule in enumerate(rules.apart):
-            fork.apart[k] += by * rule.matcher.by_unit.get(unit, 0)
-        if rules.together is not None:
-            fork.together += by * rules.together.matcher.by_unit.get(unit, 0)
+        for k, rule in enumerate(rules.anti_affinity):
+            fork.anti_affinity[k] += by * rule.matcher.by_unit.get(unit, 0)
+        if rules.affinity is not None:
+            fork.affinity += by * rules.affinity.matcher.by_unit.get(unit, 0)
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node in the same order."""
+        """Filter the node in the same order."""
         counts, rules, n = fork.counts, fork.counts.rules, fork.node
         if rules.keys:
-            beside = True
-            found = counts.found
-            for domains, per_domain in zip(rules.keys, counts.together, strict=True):
+            has_match = True
+            n_matches = counts.found
+            for domains, per_domain in zip(rules.keys, counts.affinity, strict=True):
                 domain = int(domains.ids[n])
                 if domain < 0:
                     return _AFFINITY
                 # Two terms with one key share its pairs; whether they are above zero is the same.
-                beside &= int(per_domain[domain]) + fork.together > 0
-                found += fork.together
-            if not beside and not (found == 0 and rules.self_match):
+                has_match &= int(per_domain[domain]) + fork.affinity > 0
+                n_matches += fork.affinity
+            if not has_match and not (n_matches == 0 and rules.self_match):
                 return _AFFINITY
-        for rule, per_domain, delta in zip(rules.apart, counts.apart, fork.apart, strict=True):
+        for rule, per_domain, delta in zip(
+            rules.anti_affinity, counts.anti_affinity, fork.anti_affinity, strict=True
+        ):
             domain = int(rule.domains.ids[n])
             if domain >= 0 and int(per_domain[domain]) + delta > 0:
                 return _ANTI_AFFINITY
@@ -210,37 +216,37 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return 0
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say which rule it was."""
+        """Return the reason for a verdict."""
         return (("", REASON_AFFINITY, REASON_ANTI_AFFINITY, REASON_EXISTING)[verdict],)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Report every unsatisfied term, both the pod's own and those of existing pods."""
         cluster, n = self.cluster, fork.node
         terms = cluster.pods[i].terms
-        found: list[Missing] = []
+        shortfalls: list[Missing] = []
         for term in terms.required_affinity:
-            found += self._alone(n, term, state, i)
+            shortfalls += self._unmet_affinity(n, term, state, i)
         for term in terms.required_anti_affinity:
-            there = self._in_domain(n, term.topology_key, state)
-            matching = [j for j in there if matches_incoming(cluster, term, j)]
-            found += self._apart(n, term.topology_key, matching, "")
-        for group in groups_about(cluster, "required_anti_affinity", i):
-            there = self._in_domain(n, group.term.topology_key, state)
-            carriers = [j for j in there if cluster.pods[j].unit in group.carriers.by_unit]
-            found += self._apart(
+            in_domain = self._in_domain(n, term.topology_key, state)
+            matching = [j for j in in_domain if matches_incoming(cluster, term, j)]
+            shortfalls += self._unmet_anti_affinity(n, term.topology_key, matching, "")
+        for group in matching_term_groups(cluster, "required_anti_affinity", i):
+            in_domain = self._in_domain(n, group.term.topology_key, state)
+            carriers = [j for j in in_domain if cluster.pods[j].unit in group.carriers.by_unit]
+            shortfalls += self._unmet_anti_affinity(
                 n, group.term.topology_key, carriers, ", whose anti-affinity rejects this pod"
             )
-        return tuple(found)
+        return tuple(shortfalls)
 
     def _in_domain(self, n: int, key: str, state: "State") -> list[int]:
         """Return the pods in node n's domain of a key; none if it lacks the label."""
         ids = self.cluster.domains(key).ids
         if ids[n] < 0:
             return []
-        here = (state.node_of >= 0) & (ids[state.node_of] == ids[n])
-        return np.flatnonzero(here).tolist()
+        in_domain = (state.node_of >= 0) & (ids[state.node_of] == ids[n])
+        return np.flatnonzero(in_domain).tolist()
 
-    def _alone(self, n: int, term: AffinityTerm, state: "State", i: int) -> list[Missing]:
+    def _unmet_affinity(self, n: int, term: AffinityTerm, state: "State", i: int) -> list[Missing]:
         key, terms = term.topology_key, self.cluster.pods[i].terms.required_affinity
         domain = label_of(self.cluster.nodes[n].metadata.labels, key)
         facts = {"topologyKey": key, "selector": selected(term.selector)}
@@ -251,7 +257,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         subject = "no pod that matches all terms" if len(terms) > 1 else f"no pod {selected(term.selector)}"
         return [Missing(key, f"{subject} in {domain}", facts=facts)]
 
-    def _apart(self, n: int, key: str, pods: list[int], why: str) -> list[Missing]:
+    def _unmet_anti_affinity(self, n: int, key: str, pods: list[int], why: str) -> list[Missing]:
         if not pods:
             return []
         domain = label_of(self.cluster.nodes[n].metadata.labels, key)
@@ -259,10 +265,10 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return [Missing(key, f"{named(self.cluster, pods)} in {domain}{why}", facts=facts)]
 
     def may_prefer(self, i: int) -> bool:
-        """Whether there is any preferred term that the pod has or is meant by."""
+        """Whether there is a preferred term that the pod carries or matches."""
         return bool(self._preferences(i))
 
-    def _preferences(self, i: int) -> list[_Wish]:
+    def _preferences(self, i: int) -> list[_PreferredTerm]:
         cls = self.cluster.pods[i].but_claims
         preferences = self._preferences_by_class.get(cls)
         if preferences is None:
@@ -295,8 +301,8 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return (float(MAX_NODE_SCORE) * shares).astype(np.int64)
 
 
-def _judge(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints | int]) -> Verdicts:
-    """Judge `size` nodes, given how much each adds to the count of a rule.
+def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints | int]) -> Verdicts:
+    """Filter `size` nodes, given how much each adds to the count of a rule.
 
     The pod's affinity takes precedence over its anti-affinity, and that over the others' anti-affinity.
     """
@@ -304,62 +310,64 @@ def _judge(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints
     verdicts: Verdicts = np.zeros(size, dtype=np.uint8)
     for verdict, repelling, counted in (
         (_EXISTING, rules.existing, data.existing),
-        (_ANTI_AFFINITY, rules.apart, data.apart),
+        (_ANTI_AFFINITY, rules.anti_affinity, data.anti_affinity),
     ):
         for rule, counts in zip(repelling, counted, strict=True):
-            there = rule.domains.to_nodes(counts)[nodes] + added(rule)
-            verdicts[rule.domains.present[nodes] & (there > 0)] = verdict
-    more = 0 if rules.together is None else added(rules.together)
+            in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
+            verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
+    more = 0 if rules.affinity is None else added(rules.affinity)
     first = (data.found + more * len(rules.keys) == 0) & rules.self_match
-    for domains, counts in zip(rules.keys, data.together, strict=True):
-        beside = domains.to_nodes(counts)[nodes] + more > 0
-        verdicts[~(domains.present[nodes] & (beside | first))] = _AFFINITY
+    for domains, counts in zip(rules.keys, data.affinity, strict=True):
+        has_match = domains.to_nodes(counts)[nodes] + more > 0
+        verdicts[~(domains.present[nodes] & (has_match | first))] = _AFFINITY
     return verdicts
 
 
-def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_Wish]:
+def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_PreferredTerm]:
     """List the preferred terms that affect pods of i's class: their own, then those of other pods."""
     terms = cluster.pods[i].terms
-    own = ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity))
-    if args.ignore_preferred_terms_of_existing_pods and not any(mine for _, mine in own):
+    incoming = ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity))
+    if args.ignore_preferred_terms_of_existing_pods and not any(
+        incoming_terms for _, incoming_terms in incoming
+    ):
         return
-    for sign, mine in own:
-        for term in mine:
+    for sign, incoming_terms in incoming:
+        for term in incoming_terms:
             matcher = term_matcher(cluster, term)
             if matcher is not None:
                 yield cluster.domains(term.topology_key), matcher, sign * term.weight
     if args.hard_pod_affinity_weight:
-        for group in groups_about(cluster, "required_affinity", i):
+        for group in matching_term_groups(cluster, "required_affinity", i):
             yield cluster.domains(group.term.topology_key), group.carriers, args.hard_pod_affinity_weight
-    theirs: tuple[tuple[Kind, int], ...] = (("preferred_affinity", 1), ("preferred_anti_affinity", -1))
-    for kind, sign in theirs:
-        for group in groups_about(cluster, kind, i):
+    existing: tuple[tuple[TermKind, int], ...] = (("preferred_affinity", 1), ("preferred_anti_affinity", -1))
+    for kind, sign in existing:
+        for group in matching_term_groups(cluster, kind, i):
             yield cluster.domains(group.term.topology_key), group.carriers, sign * group.term.weight
 
 
 def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
     """Return the counts that matter for pods of i's class, None if there is nothing to count."""
     terms = cluster.pods[i].terms
-    against: dict[str, list[Matcher]] = {}
-    for group in groups_about(cluster, "required_anti_affinity", i):
-        against.setdefault(group.term.topology_key, []).append(group.carriers)
-    if not against and not terms.required_affinity and not terms.required_anti_affinity:
+    existing: dict[str, list[Matcher]] = {}
+    for group in matching_term_groups(cluster, "required_anti_affinity", i):
+        existing.setdefault(group.term.topology_key, []).append(group.carriers)
+    if not existing and not terms.required_affinity and not terms.required_anti_affinity:
         return None
     keys = [cluster.domains(term.topology_key) for term in terms.required_affinity]
-    together = None
+    affinity = None
     if keys:
-        together = _Rule(keys[0], term_matcher(cluster, *terms.required_affinity) or cluster.units.sum_of(()))
-    apart: dict[str, list[Matcher]] = {}
+        affinity = _Rule(keys[0], term_matcher(cluster, *terms.required_affinity) or cluster.units.sum_of(()))
+    anti_affinity: dict[str, list[Matcher]] = {}
     for term in terms.required_anti_affinity:
         matcher = term_matcher(cluster, term)
         if matcher is not None:
-            apart.setdefault(term.topology_key, []).append(matcher)
+            anti_affinity.setdefault(term.topology_key, []).append(matcher)
     return _Rules(
-        existing=_rules_by_key(cluster, against),
+        existing=_rules_by_key(cluster, existing),
         keys=keys,
-        together=together,
+        affinity=affinity,
         self_match=matches_all(cluster, terms.required_affinity, i),
-        apart=_rules_by_key(cluster, apart),
+        anti_affinity=_rules_by_key(cluster, anti_affinity),
     )
 
 

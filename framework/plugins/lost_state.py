@@ -64,20 +64,20 @@ class NodeByNode(StaticFilter):
 
     def verdicts(self, i: int) -> Verdicts | None:
         """Filter every node; all get the same verdict if PreFilter would reject the pod."""
-        found = self._plugin.verdicts(i)
-        return np.ones(self.cluster.n_nodes, dtype=np.uint8) if isinstance(found, Status) else found
+        result = self._plugin.verdicts(i)
+        return np.ones(self.cluster.n_nodes, dtype=np.uint8) if isinstance(result, Status) else result
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Return the plugin's status for the node, or for the pod."""
-        found = self._plugin.verdicts(i)
-        if isinstance(found, Status) and not isinstance(self._plugin, NodeAffinity):
-            return found.reasons
+        result = self._plugin.verdicts(i)
+        if isinstance(result, Status) and not isinstance(self._plugin, NodeAffinity):
+            return result.reasons
         return self._plugin.explain(i, n, verdict)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
         """Return the plugin's details for the node."""
-        found = self._plugin.verdicts(i)
-        return () if isinstance(found, Status) else self._plugin.lacking(i, n, verdict)
+        result = self._plugin.verdicts(i)
+        return () if isinstance(result, Status) else self._plugin.lacking(i, n, verdict)
 
 
 class LostScore(ScorePlugin):

@@ -52,7 +52,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         return self._added.required if self._added else None
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
-        """Judge every node; skips a pod that asks for nothing, rejects one whose terms contradict."""
+        """Filter every node; skips a pod that asks for nothing, rejects one whose terms contradict."""
         spec = self.cluster.pods[i].pod.spec
         required, added = self._required(i), self._added_required()
         if not spec.node_selector and required is None and self._added is None:
@@ -76,8 +76,10 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         failed: list[Requirement] = []
         selector = self._added_required()
         if verdict == _POD:
-            wanted = [requirement(key, "In", (value,)) for key, value in sorted(spec.node_selector.items())]
-            failed = [item for item in wanted if not item.matches(labels)]
+            requirements = [
+                requirement(key, "In", (value,)) for key, value in sorted(spec.node_selector.items())
+            ]
+            failed = [item for item in requirements if not item.matches(labels)]
             selector = self._required(i)
         if selector is not None and not selector.compiled.matches(labels, name):
             failed += _nearest(selector.compiled.terms, labels)
@@ -113,11 +115,11 @@ class NodeAffinity(StaticFilter, ScorePlugin):
     def pre_score(self, state: "State", i: int, nodes: Ints) -> Any:
         """Parse the preferred terms; skips a pod without any, an unreadable one ends the cycle."""
         affinity = _node_affinity(self.cluster, i)
-        own = affinity.preferred if affinity else ()
-        terms = [*own, *(self._added.preferred if self._added else ())]
+        pod_terms = affinity.preferred if affinity else ()
+        terms = [*pod_terms, *(self._added.preferred if self._added else ())]
         if not terms:
             return None
-        for index, term in enumerate(own):
+        for index, term in enumerate(pod_terms):
             if term.weight and term.preference.compiled.unparsable:
                 text = f'running PreScore plugin "{self.name}": [{index}]: the term cannot be parsed'
                 return Status(Code.ERROR, self.name, (text,))

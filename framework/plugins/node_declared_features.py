@@ -21,7 +21,7 @@ class NodeDeclaredFeatures(StaticFilter):
     name: ClassVar[str] = names.NODE_DECLARED_FEATURES
 
     def verdicts(self, i: int) -> Verdicts | None:
-        """Judge every node."""
+        """Return every node's verdict."""
         needed = required_features(self.cluster.pods[i].pod.spec)
         if not needed:
             return None
@@ -35,8 +35,8 @@ class NodeDeclaredFeatures(StaticFilter):
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
         """Return the features that are missing."""
         declared = self.cluster.nodes[n].status.declared_features
-        lacking = sorted(required_features(self.cluster.pods[i].pod.spec).difference(declared))
+        undeclared = sorted(required_features(self.cluster.pods[i].pod.spec).difference(declared))
         return tuple(
             Missing(f"feature {name}", f"the node does not declare {name}", facts={"feature": name})
-            for name in lacking
+            for name in undeclared
         )

@@ -20,13 +20,13 @@ class NodeName(StaticFilter):
     name: ClassVar[str] = names.NODE_NAME
 
     def verdicts(self, i: int) -> Verdicts:
-        """Judge every node."""
-        wanted = self.cluster.pods[i].pod.spec.node_name
-        if not wanted:
+        """Return every node's verdict."""
+        node_name = self.cluster.pods[i].pod.spec.node_name
+        if not node_name:
             return self._anywhere
         verdicts: Verdicts = np.ones(self.cluster.n_nodes, dtype=np.uint8)
-        if wanted in self.cluster.node_index:
-            verdicts[self.cluster.node_index[wanted]] = 0
+        if node_name in self.cluster.node_index:
+            verdicts[self.cluster.node_index[node_name]] = 0
         return verdicts
 
     @cached_property
@@ -34,5 +34,5 @@ class NodeName(StaticFilter):
         return np.zeros(self.cluster.n_nodes, dtype=np.uint8)
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say that another node is wanted."""
+        """Report that the pod names another node."""
         return (REASON,)

@@ -25,16 +25,16 @@ REASON: Final = "node(s) didn't have free ports for the requested pod ports"
 
 
 @dataclass(slots=True, eq=False)
-class _Wanted:
+class _PortConflicts:
     matcher: Matcher
-    taken: Ints
+    conflicts: Ints
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
     matcher: Matcher
     node: int
-    taken: int
+    conflicts: int
 
 
 class NodePorts(LocalFilter):
@@ -48,72 +48,72 @@ class NodePorts(LocalFilter):
         """Whether the pod has no host ports."""
         return not self.cluster.pods[i].ports
 
-    def pre_filter(self, state: "State", i: int) -> _Wanted | None:
+    def pre_filter(self, state: "State", i: int) -> _PortConflicts | None:
         """Count the pods in the way on each node; skips a pod without host ports."""
         ports = self.cluster.pods[i].ports
         if not ports:
             return None
         matcher = port_matcher(self.cluster, ports)
-        return _Wanted(matcher, state.counts(matcher))
+        return _PortConflicts(matcher, state.counts(matcher))
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Name each occupied port and the pod that uses it."""
         cluster = self.cluster
-        there = [j for j in state.pods_on(fork.node) if cluster.pods[j].ports]
-        found: list[Missing] = []
+        with_ports = [j for j in state.pods_on(fork.node) if cluster.pods[j].ports]
+        shortfalls: list[Missing] = []
         for port in sorted(cluster.pods[i].ports):
-            holders = [j for j in there if conflict((port,), cluster.pods[j].ports)]
+            holders = [j for j in with_ports if conflict((port,), cluster.pods[j].ports)]
             if holders:
                 name = f"{port.port}/{port.protocol}"
                 text = f"host port {name} is taken by {named(cluster, holders)}"
                 facts = {"port": port.port, "pods": [cluster.pods[j].key for j in holders]}
-                found.append(Missing(f"host port {name}", text, facts=facts))
-        return tuple(found)
+                shortfalls.append(Missing(f"host port {name}", text, facts=facts))
+        return tuple(shortfalls)
 
-    def judge(self, data: _Wanted, state: "State", i: int, nodes: Nodes) -> Verdicts:
-        """Judge some nodes."""
-        return (data.taken[nodes] > 0).astype(np.uint8)
+    def judge(self, data: _PortConflicts, state: "State", i: int, nodes: Nodes) -> Verdicts:
+        """Return the verdicts of some nodes."""
+        return (data.conflicts[nodes] > 0).astype(np.uint8)
 
-    def fork(self, data: _Wanted, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _PortConflicts, state: "State", i: int, n: int) -> _Fork:
         """Return how many pods are in the way on the node."""
-        return _Fork(data.matcher, n, int(data.taken[n]))
+        return _Fork(data.matcher, n, int(data.conflicts[n]))
 
-    def concerned(self, data: _Wanted) -> Ints:
-        """Say which pods hold one of the ports."""
+    def concerned(self, data: _PortConflicts) -> Ints:
+        """Return which pods hold one of the ports."""
         return self.cluster.matched_pods(data.matcher)
 
-    def judge_after(self, data: _Wanted, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Judge some nodes after the change."""
-        taken = data.taken[nodes]
-        np.add.at(taken, at, by * data.matcher.weights_of(self.cluster.unit_of[pods]))
-        return (taken > 0).astype(np.uint8)
+    def judge_after(self, data: _PortConflicts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+        """Filter some nodes after the change."""
+        conflicts = data.conflicts[nodes]
+        np.add.at(conflicts, at, by * data.matcher.weights_of(self.cluster.unit_of[pods]))
+        return (conflicts > 0).astype(np.uint8)
 
     def add(self, fork: _Fork, j: int) -> None:
         """Count pod j."""
-        fork.taken += fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
+        fork.conflicts += fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
 
     def remove(self, fork: _Fork, j: int) -> None:
         """Count pod j no longer."""
-        fork.taken -= fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
+        fork.conflicts -= fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node."""
-        return int(fork.taken > 0)
+        """Return the node's verdict."""
+        return int(fork.conflicts > 0)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say that a port is taken."""
+        """Report that a port is taken."""
         return (REASON,)
 
 
-def port_matcher(cluster: "Cluster", wanted: frozenset[HostPort]) -> Matcher:
+def port_matcher(cluster: "Cluster", ports: frozenset[HostPort]) -> Matcher:
     """Return the matcher of the pods that hold a host port in conflict with any of these."""
 
     def weigh() -> dict[int, int]:
         holders = _pods_by_port(cluster)
-        candidates = (cluster.pods[j] for port in wanted for j in holders.get(port.port, ()))
-        return {info.unit: 1 for info in candidates if conflict(wanted, info.ports)}
+        candidates = (cluster.pods[j] for port in ports for j in holders.get(port.port, ()))
+        return {info.unit: 1 for info in candidates if conflict(ports, info.ports)}
 
-    return cluster.units.get(("ports", wanted), weigh)
+    return cluster.units.get(("ports", ports), weigh)
 
 
 @cached(Dependency.STRUCTURE)
@@ -121,6 +121,6 @@ def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
     """Return, for each host port number, a pod of each count class that uses it."""
     holders: dict[int, list[int]] = {}
     for j in cluster.unit_pods:
-        for held in cluster.pods[j].ports:
-            holders.setdefault(held.port, []).append(j)
+        for used in cluster.pods[j].ports:
+            holders.setdefault(used.port, []).append(j)
     return holders

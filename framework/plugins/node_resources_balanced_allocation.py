@@ -43,41 +43,41 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
         """Choose the resources that count; skips a pod that requests none of them."""
         request = self.cluster.pods[i].request
         if request not in self._scored:
-            asks = any(request[self.cluster.resource_index[item.name]] for item in self._resources)
+            requests_any = any(request[self.cluster.resource_index[item.name]] for item in self._resources)
             self._scored[request] = (
-                ScoredResources.of(self.cluster, i, self._resources, defaults=False) if asks else None
+                ScoredResources.of(self.cluster, i, self._resources, defaults=False) if requests_any else None
             )
         return self._scored[request]
 
     def by_load(self, data: ScoredResources) -> bool:
-        """Whether nothing else counts: always."""
+        """Return True: the score depends only on a node's load."""
         return True
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Score the deviation of the resources' shares from their mean; of those that the node has."""
-        has, offered, taken = data.on(self.cluster, state, nodes)
+        has, allocatable, requested = data.on(self.cluster, state, nodes)
         if self.cluster.release.balanced_allocation is BalancedAllocation.SHARES:
-            return _evenness(has, offered, taken)
+            return _evenness(has, allocatable, requested)
         both = _evenness(
             np.concatenate((has, has), axis=1),
-            np.concatenate((offered, offered), axis=1),
-            np.concatenate((taken, taken - data.request), axis=1),
+            np.concatenate((allocatable, allocatable), axis=1),
+            np.concatenate((requested, requested - data.request), axis=1),
         )
-        there, before = both[: len(nodes)], both[len(nodes) :]
+        after, before = both[: len(nodes)], both[len(nodes) :]
         half = MAX_NODE_SCORE // 2
-        return half + (half + there - before) // 2
+        return half + (half + after - before) // 2
 
 
-def _evenness(has: Bools, offered: Amounts, taken: Amounts) -> Ints:
+def _evenness(has: Bools, allocatable: Amounts, requested: Amounts) -> Ints:
     """Return S of the module's docstring, int64[K]; arguments as `ScoredResources.on` returns them."""
-    shares: Floats = np.minimum(taken.astype(np.float64) / offered.astype(np.float64), 1.0)
+    shares: Floats = np.minimum(requested.astype(np.float64) / allocatable.astype(np.float64), 1.0)
     if np.logical_and.reduce(has, axis=None):
         deviation = _deviation(shares)
     else:
         deviation = np.zeros(has.shape[1], dtype=np.float64)
         for pattern in np.unique(has, axis=1).T:
-            alike = (has == pattern[:, None]).all(axis=0)
-            deviation[alike] = _deviation(shares[np.ix_(pattern, alike)])
+            same_pattern = (has == pattern[:, None]).all(axis=0)
+            deviation[same_pattern] = _deviation(shares[np.ix_(pattern, same_pattern)])
     return ((1.0 - deviation) * float(MAX_NODE_SCORE)).astype(np.int64)
 
 

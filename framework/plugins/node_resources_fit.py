@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from ..index.cluster import Cluster
-    from ..state.nominations import Expected
+    from ..state.nominations import NominatedUsage
     from ..state.state import State
 
 TOO_MANY_PODS: Final = "Too many pods"
@@ -38,24 +38,24 @@ _NEVER: Final = 2
 
 
 @dataclass(slots=True, eq=False)
-class Wanted:
+class ResourceRequests:
     """A pod's requested resources: rows, amounts, and whether devices may provide each.
 
-    `at` and `need` (int[R, 1]) are the rows and amounts for vectorised checks.
+    `row_index` and `demand` (int[R, 1]) are the rows and amounts for vectorised checks.
     """
 
     rows: list[int]
     amounts: list[int]
     served: list[bool]
-    at: Rows
-    need: Amounts
+    row_index: Rows
+    demand: Amounts
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
     """One node's free capacity; `free` has an amount for each requested row."""
 
-    wanted: Wanted
+    wanted: ResourceRequests
     node: int
     free: list[int]
     slots: int
@@ -80,82 +80,88 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
                     "requestedToCapacityRatio.shape needs at least one point"
                 )
             self._shape = shape_table(shape.shape)
-        self._wanted: dict[tuple[int, ...], Wanted] = {}
+        self._requests: dict[tuple[int, ...], ResourceRequests] = {}
         self._scored: dict[tuple[int, ...], ScoredResources] = {}
         self._served = {cluster.resource_index[name] for name in mapped_resources(cluster)}
 
-    def pre_filter(self, state: "State", i: int) -> Wanted:
+    def pre_filter(self, state: "State", i: int) -> ResourceRequests:
         """Return the pod's requests, in the order in which shortages are reported."""
         info = self.cluster.pods[i]
-        wanted = self._wanted.get(info.request)
-        if wanted is None:
+        requests = self._requests.get(info.request)
+        if requests is None:
             rows = [r for r, amount in enumerate(info.request) if amount > 0 and self._checked[r]]
             served = [r in self._served for r in rows]
-            wanted = self._wanted[info.request] = self._make(rows, [info.request[r] for r in rows], served)
-        return wanted
+            requests = self._requests[info.request] = self._make(
+                rows, [info.request[r] for r in rows], served
+            )
+        return requests
 
     def is_settled(self, i: int) -> bool:
-        """Whether it finds the same wherever pods are: always."""
+        """Return True: PreFilter does not depend on the state."""
         return True
 
-    def _make(self, rows: list[int], amounts: list[int], served: list[bool]) -> Wanted:
-        need: Amounts = np.array(amounts, dtype=self.cluster.dtype).reshape(-1, 1)
-        return Wanted(rows, amounts, served, rows_of(rows), need)
+    def _make(self, rows: list[int], amounts: list[int], served: list[bool]) -> ResourceRequests:
+        demand: Amounts = np.array(amounts, dtype=self.cluster.dtype).reshape(-1, 1)
+        return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
-    def by_load(self, data: Wanted | ScoredResources) -> bool:
+    def by_load(self, data: ResourceRequests | ScoredResources) -> bool:
         """Whether no device can serve a resource that a node lacks."""
         return isinstance(data, ScoredResources) or not any(data.served)
 
-    def judge(self, data: Wanted, state: "State", i: int, nodes: Nodes) -> Verdicts:
-        """Judge some nodes."""
-        return self._judge(data, nodes, block(state.requested, data.at, nodes), state.pod_count[nodes])
+    def judge(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
+        """Return the verdicts of some nodes."""
+        return self._verdicts(
+            data, nodes, block(state.requested, data.row_index, nodes), state.pod_count[nodes]
+        )
 
-    def judge_beside(self, data: Wanted, state: "State", nodes: Nodes, expected: "Expected") -> Verdicts:
+    def filter_with_nominees(
+        self, data: ResourceRequests, state: "State", nodes: Nodes, expected: "NominatedUsage"
+    ) -> Verdicts:
         """Filter some nodes as if their nominated pods were present."""
-        taken = block(state.requested, data.at, nodes) + block(expected.usage, data.at, nodes)
-        return self._judge(data, nodes, taken, state.pod_count[nodes] + expected.count[nodes])
+        used = block(state.requested, data.row_index, nodes) + block(expected.usage, data.row_index, nodes)
+        return self._verdicts(data, nodes, used, state.pod_count[nodes] + expected.count[nodes])
 
-    def _judge(self, data: Wanted, nodes: Nodes, taken: Amounts, pods: Ints) -> Verdicts:
+    def _verdicts(self, data: ResourceRequests, nodes: Nodes, used: Amounts, pods: Ints) -> Verdicts:
         cluster = self.cluster
         full = pods >= cluster.allowed_pods[nodes]
-        offered = block(cluster.allocatable, data.at, nodes)
-        short = np.asarray(data.need > offered - taken, dtype=np.bool_)
-        never = np.asarray(data.need > offered, dtype=np.bool_)
+        allocatable = block(cluster.allocatable, data.row_index, nodes)
+        short = np.asarray(data.demand > allocatable - used, dtype=np.bool_)
+        never = np.asarray(data.demand > allocatable, dtype=np.bool_)
         if any(data.served):
             # Devices may serve resources that the node lacks; DynamicResources checks those.
-            judged = np.ones(short.shape, dtype=np.bool_)
+            checked = np.ones(short.shape, dtype=np.bool_)
             for k, r in enumerate(data.rows):
                 if data.served[k]:
-                    judged[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
-            short, never = short & judged, never & judged
-        lacking = np.logical_or.reduce(short, axis=0) | full
+                    checked[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
+            short, never = short & checked, never & checked
+        insufficient = np.logical_or.reduce(short, axis=0) | full
         never &= cluster.release.oversized_unresolvable
-        verdicts: Verdicts = lacking.astype(np.uint8) + np.logical_or.reduce(never, axis=0)
+        verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(never, axis=0)
         return verdicts
 
-    def fork(self, data: Wanted, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: ResourceRequests, state: "State", i: int, n: int) -> _Fork:
         """Return the node's free capacity."""
         cluster = self.cluster
         if any(data.served):
-            data = self._judged(data, n)
-        offered, taken = cluster.allocatable[:, n].tolist(), state.requested[:, n].tolist()
-        free = [offered[r] - taken[r] for r in data.rows]
+            data = self._requests_on(data, n)
+        allocatable, used = cluster.allocatable[:, n].tolist(), state.requested[:, n].tolist()
+        free = [allocatable[r] - used[r] for r in data.rows]
         return _Fork(data, n, free, cluster.allowed_pods.item(n) - state.pod_count.item(n))
 
-    def _judged(self, wanted: Wanted, n: int) -> Wanted:
+    def _requests_on(self, requests: ResourceRequests, n: int) -> ResourceRequests:
         """Return the requests on node n, excluding those that devices serve there."""
         cluster = self.cluster
-        kept = [
+        checked = [
             k
-            for k, r in enumerate(wanted.rows)
-            if not wanted.served[k] or nodes_that_offer(cluster, cluster.resources[r])[n]
+            for k, r in enumerate(requests.rows)
+            if not requests.served[k] or nodes_that_offer(cluster, cluster.resources[r])[n]
         ]
-        if len(kept) == len(wanted.rows):
-            return wanted
+        if len(checked) == len(requests.rows):
+            return requests
         return self._make(
-            [wanted.rows[k] for k in kept],
-            [wanted.amounts[k] for k in kept],
-            [wanted.served[k] for k in kept],
+            [requests.rows[k] for k in checked],
+            [requests.amounts[k] for k in checked],
+            [requests.served[k] for k in checked],
         )
 
     def add(self, fork: _Fork, j: int) -> None:
@@ -183,7 +189,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         fork.slots -= count
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node: more than all that it has is never possible."""
+        """Filter the node: more than all that it has is never possible."""
         verdict = _SHORT if fork.slots < 1 else 0
         for k, amount in enumerate(fork.wanted.amounts):
             if amount > fork.free[k]:
@@ -195,27 +201,33 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Name every shortage."""
         short = zip(fork.wanted.rows, fork.wanted.amounts, fork.free, strict=True)
-        lacking = [f"Insufficient {self.cluster.resources[r]}" for r, amount, free in short if amount > free]
-        return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(lacking)
+        insufficient = [
+            f"Insufficient {self.cluster.resources[r]}" for r, amount, free in short if amount > free
+        ]
+        return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(insufficient)
 
-    def reason_keys(self, data: Wanted, state: "State", nodes: Ints) -> Ints:
+    def reason_keys(self, data: ResourceRequests, state: "State", nodes: Ints) -> Ints:
         """Return the shortages of each node as a bit mask."""
         if any(data.served) or len(data.rows) > 32:
             return nodes
-        free = block(self.cluster.allocatable, data.at, nodes) - block(state.requested, data.at, nodes)
-        short = np.vstack((data.need > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
+        free = block(self.cluster.allocatable, data.row_index, nodes) - block(
+            state.requested, data.row_index, nodes
+        )
+        short = np.vstack((data.demand > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
         return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Report every shortage with its amounts."""
         cluster, n = self.cluster, fork.node
-        found: list[Missing] = []
+        shortfalls: list[Missing] = []
         if fork.slots < 1:
-            found.append(short_of("pods", 1, fork.slots, int(cluster.allowed_pods[n])))
-        for r, wanted, free in zip(fork.wanted.rows, fork.wanted.amounts, fork.free, strict=True):
-            if wanted > free:
-                found.append(short_of(cluster.resources[r], wanted, free, int(cluster.allocatable[r, n])))
-        return tuple(found)
+            shortfalls.append(short_of("pods", 1, fork.slots, int(cluster.allowed_pods[n])))
+        for r, amount, free in zip(fork.wanted.rows, fork.wanted.amounts, fork.free, strict=True):
+            if amount > free:
+                shortfalls.append(
+                    short_of(cluster.resources[r], amount, free, int(cluster.allocatable[r, n]))
+                )
+        return tuple(shortfalls)
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> ScoredResources:
         """Choose the resources that count, made once for equal requests."""
@@ -228,8 +240,8 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Average the configured resources' scores by weight."""
-        has, offered, taken = data.on(self.cluster, state, nodes)
-        points = self._points(taken, offered)
+        has, allocatable, used = data.on(self.cluster, state, nodes)
+        points = self._points(used, allocatable)
         if self._strategy.type == "RequestedToCapacityRatio":
             has = has & (points > 0)
         weights = data.weights * has
@@ -241,15 +253,15 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         average: Ints = total // divisor
         return average
 
-    def _points(self, taken: Amounts, offered: Amounts) -> Ints:
+    def _points(self, used: Amounts, allocatable: Amounts) -> Ints:
         """Score each resource by itself: int64, 0..100."""
         match self._strategy.type:
             case "LeastAllocated":
-                points: Amounts = np.maximum(offered - taken, 0) * MAX_NODE_SCORE // offered
+                points: Amounts = np.maximum(allocatable - used, 0) * MAX_NODE_SCORE // allocatable
             case "MostAllocated":
-                points = np.minimum(taken, offered) * MAX_NODE_SCORE // offered
+                points = np.minimum(used, allocatable) * MAX_NODE_SCORE // allocatable
             case "RequestedToCapacityRatio":
-                points = self._shape[(np.minimum(taken, offered) * 100 // offered).astype(np.int64)]
+                points = self._shape[(np.minimum(used, allocatable) * 100 // allocatable).astype(np.int64)]
         return points.astype(np.int64, copy=False)
 
 
@@ -263,7 +275,7 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
 
 
 @cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].but_claims)
-def wanted_room(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
+def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 
     Returns

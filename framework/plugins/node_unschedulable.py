@@ -27,7 +27,7 @@ class NodeUnschedulable(StaticFilter):
     fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts:
-        """Judge every node."""
+        """Return every node's verdict."""
         tolerations, gates = self.cluster.pods[i].pod.spec.tolerations, self.cluster.gates
         if any(tolerates(toleration, _TAINT, gates) for toleration in tolerations):
             return self.cluster.arrays.shared(np.zeros(self.cluster.n_nodes, dtype=np.uint8))
@@ -43,9 +43,9 @@ class NodeUnschedulable(StaticFilter):
         self._closed[nodes] = self.cluster.cordoned[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say that the node is cordoned."""
+        """Report that the node is cordoned."""
         return (REASON,)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
-        """Say which field it is."""
+        """Return which field it is."""
         return (Missing("spec.unschedulable", "the node is cordoned"),)

@@ -23,7 +23,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.status import Code
 from ..index.shortfalls import Missing
-from ..volumes.attachments import Attached, Brought, attachments_of
+from ..volumes.attachments import Attached, PodAttachments, attachments_of
 from ..volumes.pod_volumes import volume_counts, with_volumes
 from .base import FilterPlugin, NodeCapacity, Verdicts
 
@@ -41,7 +41,7 @@ _ABSENT: Final = 2
 class _Incoming(NamedTuple):
     """A pod's volumes, and the state in which it is filtered."""
 
-    volumes: Brought
+    volumes: PodAttachments
     state: "State"
     pod: int
 
@@ -61,8 +61,8 @@ class _Fork:
 
     def users(self, volume: Attached) -> int:
         """How many pods of the node use a volume."""
-        found = self.changed.get(volume.identity)
-        return self.attached.get(volume.identity, {}).get(self.node, 0) if found is None else found
+        n_users = self.changed.get(volume.identity)
+        return self.attached.get(volume.identity, {}).get(self.node, 0) if n_users is None else n_users
 
 
 class NodeVolumeLimits(FilterPlugin):
@@ -79,38 +79,38 @@ class NodeVolumeLimits(FilterPlugin):
         """Return the pod's volumes of drivers with a limit; skip a pod that has none."""
         if state.volumes is None:
             return None
-        brought = attachments_of(self.cluster).brought(i)
-        return _Incoming(brought, state, i) if brought.own or brought.shared else None
+        pod_volumes = attachments_of(self.cluster).of_pod(i)
+        return _Incoming(pod_volumes, state, i) if pod_volumes.exclusive or pod_volumes.shared else None
 
     def filter_all(self, data: _Incoming, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
+        """Return every node's verdict."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
         new: dict[str, Ints] = {}
-        for driver, plugin, count in data.volumes.own:
+        for driver, plugin, count in data.volumes.exclusive:
             new[driver] = new.get(driver, 0) + count * attachments.counts(plugin)
         for volume in data.volumes.shared:
             counts = attachments.counts(volume.plugin).astype(np.int64)
             counts[list(state.volumes.attached.get(volume.identity, ()))] = 0
             new[volume.driver] = new.get(volume.driver, 0) + counts
         full = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
-        for driver, brought in new.items():
-            full |= (brought > 0) & (brought > attachments.limits[driver] - state.volumes.counts[driver])
+        for driver, added in new.items():
+            full |= (added > 0) & (added > attachments.limits[driver] - state.volumes.counts[driver])
         verdicts = full.astype(np.uint8)
         verdicts[self._absent(data.volumes)] = _ABSENT
         return verdicts
 
     def possible(self, i: int) -> "Bools | None":
         """Return the nodes on which every driver is installed that must be; None for all."""
-        absent = self._absent(attachments_of(self.cluster).brought(i))
+        absent = self._absent(attachments_of(self.cluster).of_pod(i))
         return ~absent if absent.any() else None
 
-    def _absent(self, data: Brought) -> "Bools":
+    def _absent(self, data: PodAttachments) -> "Bools":
         """Return the nodes that lack a driver which must be there; bool[N]."""
         attachments = attachments_of(self.cluster)
         mask = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
-        brought = [(driver, plugin) for driver, plugin, _ in data.own]
-        for driver, plugin in (*brought, *((v.driver, v.plugin) for v in data.shared)):
+        pod_volumes = [(driver, plugin) for driver, plugin, _ in data.exclusive]
+        for driver, plugin in (*pod_volumes, *((v.driver, v.plugin) for v in data.shared)):
             if driver in attachments.absent:
                 mask |= attachments.absent[driver] & attachments.counts(plugin)
         return mask
@@ -119,16 +119,16 @@ class NodeVolumeLimits(FilterPlugin):
         """Return the node's attached volumes for the relevant drivers."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
-        own: dict[str, int] = {}
-        for driver, plugin, count in data.volumes.own:
+        exclusive_counts: dict[str, int] = {}
+        for driver, plugin, count in data.volumes.exclusive:
             if attachments.counts_on(plugin, n):
-                own[driver] = own.get(driver, 0) + count
+                exclusive_counts[driver] = exclusive_counts.get(driver, 0) + count
         shared = tuple(volume for volume in data.volumes.shared if attachments.counts_on(volume.plugin, n))
-        drivers = own.keys() | {volume.driver for volume in shared}
+        drivers = exclusive_counts.keys() | {volume.driver for volume in shared}
         return _Fork(
             node=n,
-            absent=attachments.lacking(data.volumes, n),
-            own=own,
+            absent=attachments.missing_drivers(data.volumes, n),
+            own=exclusive_counts,
             shared=shared,
             counts={driver: int(state.volumes.counts[driver][n]) for driver in drivers},
             limits={driver: int(attachments.limits[driver][n]) for driver in drivers},
@@ -137,7 +137,7 @@ class NodeVolumeLimits(FilterPlugin):
         )
 
     def concerned(self, data: _Incoming) -> "Bools":
-        """Say which pods have volumes."""
+        """Return which pods have volumes."""
         return with_volumes(self.cluster)
 
     def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
@@ -151,12 +151,12 @@ class NodeVolumeLimits(FilterPlugin):
 
         headroom = self._headroom(data)
         slack = headroom >= arriving(volume_counts(cluster))
-        if irregular[i] or len(data.volumes.own) != 1:
+        if irregular[i] or len(data.volumes.exclusive) != 1:
             return NodeCapacity(slack, np.zeros_like(irregular), np.zeros_like(headroom))
         regular = ~self._absent(data.volumes) & (arriving(irregular) == 0)
         hosts = state.node_of[irregular.nonzero()[0]]
         regular[hosts[hosts >= 0]] = False
-        usage = exclusive[data.volumes.own[0][0]]
+        usage = exclusive[data.volumes.exclusive[0][0]]
         return NodeCapacity(slack | regular, usage, headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
@@ -167,7 +167,7 @@ class NodeVolumeLimits(FilterPlugin):
         assert data.state.volumes is not None
         limits, counts = attachments_of(self.cluster).limits, data.state.volumes.counts
         new = Counter(volume.driver for volume in data.volumes.shared)
-        for driver, _, count in data.volumes.own:
+        for driver, _, count in data.volumes.exclusive:
             new[driver] += count
         headroom: Ints = np.min(
             [limits[driver] - counts[driver] - count for driver, count in new.items()], axis=0
@@ -176,7 +176,7 @@ class NodeVolumeLimits(FilterPlugin):
         return headroom
 
     def judge_after(self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints") -> Verdicts:
-        """Judge some nodes after the change; one by one if near their limit and a volume is not exclusive."""
+        """Filter nodes after a change; one by one if near their limit and a volume is not exclusive."""
         state, attachments = data.state, attachments_of(self.cluster)
         assert state.volumes is not None
         exclusive, irregular = attachments.exclusive_volumes
@@ -185,7 +185,7 @@ class NodeVolumeLimits(FilterPlugin):
             return np.bincount(at, weights=amounts, minlength=len(nodes)).astype(np.int64)
 
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
-        for driver, _, count in data.volumes.own:
+        for driver, _, count in data.volumes.exclusive:
             attached = state.volumes.counts[driver][nodes] + by_node(by * exclusive[driver][pods])
             verdicts[attached + count > attachments.limits[driver][nodes]] = _FULL
         verdicts[self._absent(data.volumes)[nodes]] = _ABSENT
@@ -224,7 +224,7 @@ class NodeVolumeLimits(FilterPlugin):
         ]
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node."""
+        """Return the node's verdict."""
         if fork.absent:
             return _ABSENT
         full = any(fork.counts[driver] + new > fork.limits[driver] for driver, new in self._new(fork).items())
@@ -245,15 +245,15 @@ class NodeVolumeLimits(FilterPlugin):
                 Missing(driver, f"the driver {driver} is not installed here", facts={"driver": driver})
                 for driver in fork.absent
             )
-        found: list[Missing] = []
+        shortfalls: list[Missing] = []
         for driver, count in sorted(self._new(fork).items()):
             attached, limit = fork.counts[driver], fork.limits[driver]
             over = attached + count - limit
             if over > 0:
                 text = f"{count} more volumes of {driver}, {attached} of {limit} attached: {over} too many"
                 facts = {"driver": driver, "wanted": count, "attached": attached, "limit": limit}
-                found.append(Missing(driver, text, over / count, facts))
-        return tuple(found)
+                shortfalls.append(Missing(driver, text, over / count, facts))
+        return tuple(shortfalls)
 
     def reason_keys(self, data: _Incoming, state: "State", nodes: "Ints") -> "Ints":
         """Return a key for each node that lacks a driver, whose message names it; 0 for other nodes."""

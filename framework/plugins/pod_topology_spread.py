@@ -62,17 +62,17 @@ class _Rule:
     below_min_domains: bool
     _present: list[bool]
 
-    def least(self, counts: Ints) -> int:
+    def min_count(self, counts: Ints) -> int:
         """Return the smallest count of an existing domain, infinite if there is none."""
         if len(counts) > _FEW_DOMAINS:
             return int(counts.min(initial=_INFINITE, where=self.exists))
         return min(compress(counts.tolist(), self._present), default=_INFINITE)
 
-    def within(self, counts: Ints, most: int) -> Bools:
-        """Return the nodes whose domain has a count of no more than `most`; bool[N], shared."""
+    def within(self, counts: Ints, limit: int) -> Bools:
+        """Return the nodes whose domain has a count of no more than `limit`; bool[N], shared."""
         if len(counts) > _FEW_DOMAINS:
-            return self.domains.to_nodes(counts <= most, missing=False)
-        return self.domains.nodes_of(tuple([count <= most for count in counts.tolist()]))
+            return self.domains.to_nodes(counts <= limit, missing=False)
+        return self.domains.nodes_of(tuple([count <= limit for count in counts.tolist()]))
 
 
 @dataclass(slots=True, eq=False)
@@ -95,15 +95,15 @@ class _SoftRules:
 
 @dataclass(slots=True, eq=False)
 class _Count:
-    """A rule with the counts of the moment; `least` is the smallest of them, infinite if there is none."""
+    """A rule with its current counts; `min_count` is the smallest, infinite if there is none."""
 
     rule: _Rule
     counts: Ints
-    least: int
+    min_count: int
     _others: tuple[int, int] | None = None
 
     @property
-    def at(self) -> int:
+    def min_domain(self) -> int:
         """The first domain with the smallest count, -1 if there is none."""
         return self._rest()[0]
 
@@ -117,22 +117,22 @@ class _Count:
             self._others = _second_smallest(np.where(self.rule.exists, self.counts, _INFINITE))
         return self._others
 
-    def judge(self, nodes: Ints, deltas: Ints) -> Verdicts:
-        """Judge some nodes after their domains' counts have changed by so much; uint8[len(nodes)]."""
-        rule, at = self.rule, self.rule.domains.ids[nodes]
-        here = rule.domains.to_nodes(self.counts)[nodes] + deltas
+    def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
+        """Filter some nodes after their domains' counts have changed by so much; uint8[len(nodes)]."""
+        rule, domain_ids = self.rule, self.rule.domains.ids[nodes]
+        matching = rule.domains.to_nodes(self.counts)[nodes] + deltas
         minimum: Ints | int = 0
         if not rule.below_min_domains:
-            others = np.where(at == self.at, self.second, self.least)
-            minimum = np.where(deltas, np.minimum(others, here), self.least)
+            others = np.where(domain_ids == self.min_domain, self.second, self.min_count)
+            minimum = np.where(deltas, np.minimum(others, matching), self.min_count)
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
-        verdicts[here - minimum > rule.max_skew - rule.self_match] = _SKEWED
-        verdicts[at < 0] = _NO_KEY
+        verdicts[matching - minimum > rule.max_skew - rule.self_match] = _SKEWED
+        verdicts[domain_ids < 0] = _NO_KEY
         return verdicts
 
     def limit(self) -> int:
         """The largest count of a domain that still takes the pod."""
-        minimum = 0 if self.rule.below_min_domains else self.least
+        minimum = 0 if self.rule.below_min_domains else self.min_count
         return self.rule.max_skew + minimum - self.rule.self_match
 
 
@@ -182,13 +182,13 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return [_count(rule, state) for rule in self._rules(i)] or None
 
     def filter_all(self, data: list[_Count], state: "State", i: int) -> Verdicts:
-        """Judge every node by its first constraint that fails."""
+        """Filter every node by its first constraint that fails."""
         verdicts: Verdicts | None = None
         for count in data:
             by_domain = np.full(count.rule.domains.size + 1, _NO_KEY, dtype=np.uint8)
             by_domain[:-1] = np.where(count.counts > count.limit(), _SKEWED, 0)
-            own = by_domain[count.rule.domains.ids]  # a node without the label is in the last place
-            verdicts = own if verdicts is None else np.where(verdicts == 0, own, verdicts)
+            rule_result = by_domain[count.rule.domains.ids]  # a node without the label is in the last place
+            verdicts = rule_result if verdicts is None else np.where(verdicts == 0, rule_result, verdicts)
         assert verdicts is not None  # without a constraint the plugin skips
         return verdicts
 
@@ -196,8 +196,8 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Return the nodes on which no constraint fails."""
         passes: Bools | None = None
         for count in data:
-            own = count.rule.within(count.counts, count.limit())
-            passes = own if passes is None else passes & own
+            rule_result = count.rule.within(count.counts, count.limit())
+            passes = rule_result if passes is None else passes & rule_result
         assert passes is not None  # without a constraint the plugin skips
         return passes
 
@@ -206,18 +206,18 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return _Fork(data, n, [0] * len(data))
 
     def concerned(self, data: list[_Count]) -> Ints:
-        """Say which pods some constraint counts."""
+        """Return which pods some constraint counts."""
         return np.concatenate([self.cluster.matched_pods(count.rule.hooked) for count in data])
 
     def judge_after(self, data: list[_Count], nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Judge each node by its first constraint that fails after the change."""
+        """Filter each node by its first constraint that fails after the change."""
         units = self.cluster.unit_of[pods]
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
             np.add.at(deltas, at, by * count.rule.hooked.weights_of(units))
-            own = count.judge(nodes, deltas * count.rule.eligible[nodes])
-            verdicts = np.where(verdicts == 0, own, verdicts)
+            rule_result = count.verdicts_after(nodes, deltas * count.rule.eligible[nodes])
+            verdicts = np.where(verdicts == 0, rule_result, verdicts)
         return verdicts
 
     def add(self, fork: _Fork, j: int) -> None:
@@ -235,7 +235,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
                 fork.deltas[c] += by
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node by its first constraint that fails."""
+        """Filter the node by its first constraint that fails."""
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
             rule = count.rule
             domain = int(rule.domains.ids[fork.node])
@@ -245,47 +245,49 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
                 if count.counts[domain] > count.limit():
                     return _SKEWED
                 continue
-            here, minimum = self._here(count, domain, delta)
-            if here + rule.self_match - minimum > rule.max_skew:
+            matching, minimum = self._count_and_minimum(count, domain, delta)
+            if matching + rule.self_match - minimum > rule.max_skew:
                 return _SKEWED
         return 0
 
-    def _here(self, count: _Count, domain: int, delta: int) -> tuple[int, int]:
+    def _count_and_minimum(self, count: _Count, domain: int, delta: int) -> tuple[int, int]:
         """Return the matching pods in a domain after a change there, and the global minimum then."""
-        here = int(count.counts[domain]) + delta
-        others = count.second if domain == count.at else count.least
+        matching = int(count.counts[domain]) + delta
+        others = count.second if domain == count.min_domain else count.min_count
         if count.rule.below_min_domains:
-            return here, 0
-        return here, min(others, here) if delta else count.least
+            return matching, 0
+        return matching, min(others, matching) if delta else count.min_count
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say which of the two it was."""
+        """Return the reason for a verdict."""
         return (MISSING_LABEL if verdict == _NO_KEY else MISMATCH,)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Report the resulting skew of every constraint that fails."""
-        found: list[Missing] = []
+        shortfalls: list[Missing] = []
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
             rule, domain = count.rule, int(count.rule.domains.ids[fork.node])
             key = rule.domains.key
             if domain < 0:
-                found.append(Missing(key, f"the node has no label {key}", facts={"topologyKey": key}))
+                shortfalls.append(Missing(key, f"the node has no label {key}", facts={"topologyKey": key}))
                 continue
-            here, minimum = self._here(count, domain, delta)
-            skew, most = here + rule.self_match - minimum, rule.max_skew
-            if skew > most:
+            matching, minimum = self._count_and_minimum(count, domain, delta)
+            skew, max_skew = matching + rule.self_match - minimum, rule.max_skew
+            if skew > max_skew:
                 value = rule.domains.values[domain]
-                fewest = f"{minimum} in the smallest domain"
-                facts = {"topologyKey": key, "domain": value, "matching": here, "minimum": minimum}
-                facts |= {"skew": skew, "maxSkew": most}
+                minimum_text = f"{minimum} in the smallest domain"
+                facts = {"topologyKey": key, "domain": value, "matching": matching, "minimum": minimum}
+                facts |= {"skew": skew, "maxSkew": max_skew}
                 if rule.below_min_domains:
                     domains = int(rule.exists.sum())
                     facts |= {"domains": domains, "minDomains": rule.min_domains}
-                    fewest = f"minimum taken as 0: eligible domains {domains} < minDomains {rule.min_domains}"
-                text = f"skew would be {skew} in {key}={value} ({here} there, {fewest})"
-                text += f": {skew - most} over maxSkew {most}"
-                found.append(Missing(key, text, (skew - most) / skew, facts))
-        return tuple(found)
+                    minimum_text = (
+                        f"minimum taken as 0: eligible domains {domains} < minDomains {rule.min_domains}"
+                    )
+                text = f"skew would be {skew} in {key}={value} ({matching} there, {minimum_text})"
+                text += f": {skew - max_skew} over maxSkew {max_skew}"
+                shortfalls.append(Missing(key, text, (skew - max_skew) / skew, facts))
+        return tuple(shortfalls)
 
     def may_prefer(self, i: int) -> bool:
         """Whether the pod has soft constraints."""
@@ -303,11 +305,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         if soft is None:
             return None
         keyed = soft.keyed[nodes]
-        kept = nodes[keyed]
+        scored = nodes[keyed]
         rows: list[tuple[Bools, Ints, float, int]] = []
         for rule in soft.rules:
             domains = rule.domains
-            size = len(kept) if rule.bins is None else domains.count(kept)
+            size = len(scored) if rule.bins is None else domains.count(scored)
             counted = _counted(rule, state, nodes)
             rows.append((domains.present[nodes], counted, math.log(size + 2), rule.max_skew))
         return _Preference(~keyed, rows)
@@ -321,15 +323,15 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
 
     def normalize(self, data: _Preference, scores: Ints) -> Ints:
         """Invert the scores: 100 * (max + min - score) / max; ignored nodes get 0."""
-        kept = scores[~data.ignored]
-        if not kept.size:
+        scored = scores[~data.ignored]
+        if not scored.size:
             return np.zeros_like(scores)
-        highest, lowest = int(kept.max()), int(kept.min())
+        highest, lowest = int(scored.max()), int(scored.min())
         if highest <= 0:
-            turned = np.full_like(scores, MAX_NODE_SCORE)
+            inverted = np.full_like(scores, MAX_NODE_SCORE)
         else:
-            turned = MAX_NODE_SCORE * (highest + lowest - scores) // highest
-        return np.where(data.ignored, 0, turned)
+            inverted = MAX_NODE_SCORE * (highest + lowest - scores) // highest
+        return np.where(data.ignored, 0, inverted)
 
 
 def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) -> _Rule:
@@ -385,15 +387,15 @@ def _count(rule: _Rule, state: "State") -> _Count:
         counts = np.zeros(rule.domains.size, dtype=np.int64)
     else:
         counts = state.tally(rule.matcher, rule.bins, alive=True)
-    return _Count(rule, counts, rule.least(counts))
+    return _Count(rule, counts, rule.min_count(counts))
 
 
 def _second_smallest(values: Ints) -> tuple[int, int]:
     """Return the place of the smallest value, and the smallest of the others."""
     if not values.size:
         return -1, _INFINITE
-    at = int(values.argmin())
-    return at, int(np.partition(values, 1)[1]) if values.size > 1 else _INFINITE
+    position = int(values.argmin())
+    return position, int(np.partition(values, 1)[1]) if values.size > 1 else _INFINITE
 
 
 def _round(values: NDArray[np.float64]) -> Ints:

@@ -62,7 +62,7 @@ class QueueQuota(FilterPlugin):
         return shortfalls
 
     def filter_all(self, data: _Shortfalls, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
+        """Return every node's verdict."""
         return (data.of_node >= 0).astype(np.uint8)
 
     def fork(self, data: _Shortfalls, state: "State", i: int, n: int) -> Missing | None:
@@ -70,7 +70,7 @@ class QueueQuota(FilterPlugin):
         return data.missing[int(data.of_node[n])] if data.of_node[n] >= 0 else None
 
     def check(self, fork: Missing | None) -> int:
-        """Judge the node."""
+        """Return the node's verdict."""
         return int(fork is not None)
 
     def reasons(self, fork: Missing, verdict: int) -> tuple[str, ...]:

@@ -34,13 +34,13 @@ class TaintToleration(StaticFilter, ScorePlugin):
         self._taint_sets: Ints | None = None
 
     def verdicts(self, i: int) -> Verdicts:
-        """Judge every node."""
+        """Return every node's verdict."""
         tolerations = self.cluster.pods[i].pod.spec.tolerations
-        found = self._by_tolerations.get(tolerations)
-        if found is None:
+        verdicts = self._by_tolerations.get(tolerations)
+        if verdicts is None:
             tolerated = tolerated_mask(self.cluster, tolerations)
-            found = self._by_tolerations[tolerations] = (~tolerated).astype(np.uint8)
-        return found
+            verdicts = self._by_tolerations[tolerations] = (~tolerated).astype(np.uint8)
+        return verdicts
 
     def follow_taints(self, nodes: Ints) -> None:
         """Filter some nodes again."""
@@ -54,8 +54,8 @@ class TaintToleration(StaticFilter, ScorePlugin):
         """Return a key for each distinct list of taints."""
         if self._taint_sets is None:
             first: dict[object, int] = {}
-            every = enumerate(self.cluster.nodes)
-            self._taint_sets = np.array([first.setdefault(node.spec.taints, n) for n, node in every])
+            numbered = enumerate(self.cluster.nodes)
+            self._taint_sets = np.array([first.setdefault(node.spec.taints, n) for n, node in numbered])
         return self._taint_sets[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
@@ -70,10 +70,12 @@ class TaintToleration(StaticFilter, ScorePlugin):
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
         """List every taint that the pod does not tolerate."""
         tolerations, gates = self.cluster.pods[i].pod.spec.tolerations, self.cluster.gates
-        bare = [t for t in self.cluster.nodes[n].spec.taints if first_untolerated((t,), tolerations, gates)]
+        untolerated = [
+            t for t in self.cluster.nodes[n].spec.taints if first_untolerated((t,), tolerations, gates)
+        ]
         return tuple(
             Missing(f"toleration of {taint.key}", f"no toleration of {spelt}", facts={"taint": spelt})
-            for taint in bare
+            for taint in untolerated
             for spelt in (f"{taint.key}{f'={taint.value}' if taint.value else ''}:{taint.effect}",)
         )
 
@@ -86,7 +88,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
         return _soft_taint_counts(self.cluster, self.cluster.pods[i].pod.spec.tolerations)[nodes]
 
     def normalize(self, data: Any, scores: Ints) -> Ints:
-        """Turn fewer into better."""
+        """Invert the scores, so that fewer taints score higher."""
         return default_normalize(scores, reverse=True)
 
 

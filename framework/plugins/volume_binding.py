@@ -16,7 +16,7 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..index.shortfalls import Missing
-from ..volumes.binding import ALL, GONE, NO_VOLUME, OUT_OF_REACH, Need, binder_of
+from ..volumes.binding import ALL, GONE, NO_VOLUME, OUT_OF_REACH, BindingRequest, binder_of
 from ..volumes.claims import claims_of
 from ..volumes.pod_volumes import uses_of
 from ..volumes.provisioning import NO_SPACE
@@ -43,7 +43,7 @@ _MOST_FREE: Final = (
 
 
 class _Fork(NamedTuple):
-    need: Need
+    claims: BindingRequest
     node: int
 
 
@@ -71,12 +71,12 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         claims = claims_of(self.cluster).of(i)
         return claims is not None and bool(claims.unbound)
 
-    def pre_score(self, state: "State", i: int, nodes: Ints) -> Need | None:
+    def pre_score(self, state: "State", i: int, nodes: Ints) -> BindingRequest | None:
         """Skip a pod without unbound claims."""
-        need = self.pre_filter(state, i) if self.may_prefer(i) else None
-        return need if isinstance(need, Need) else None
+        binding_request = self.pre_filter(state, i) if self.may_prefer(i) else None
+        return binding_request if isinstance(binding_request, BindingRequest) else None
 
-    def score(self, data: Need, state: "State", i: int, nodes: Ints) -> Ints:
+    def score(self, data: BindingRequest, state: "State", i: int, nodes: Ints) -> Ints:
         """Return the rounded mean of the storage classes' scores."""
         scores = np.zeros(len(nodes), dtype=np.int64)
         for k, n in enumerate(nodes.tolist()):
@@ -88,37 +88,37 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         """Whether the pod uses no claims."""
         return claims_of(self.cluster).of(i) is None
 
-    def pre_filter(self, state: "State", i: int) -> Need | Status | None:
+    def pre_filter(self, state: "State", i: int) -> BindingRequest | Status | None:
         """Sort the pod's claims; skips a pod without any, refuses one whose claims cannot be bound."""
         claims = claims_of(self.cluster).of(i)
         if claims is None:
             return None
-        if claims.refusal:
-            return Status(Code.UNRESOLVABLE, self.name, (claims.refusal,))
+        if claims.rejection_reason:
+            return Status(Code.UNRESOLVABLE, self.name, (claims.rejection_reason,))
         assert state.volumes is not None
-        return binder_of(self.cluster).need(claims, state.volumes.assumed)
+        return binder_of(self.cluster).request_for(claims, state.volumes.assumed)
 
     def possible(self, i: int) -> Bools | None:
-        """Say which nodes can take the pod while every volume is free."""
+        """Return which nodes can take the pod while every volume is free."""
         claims = claims_of(self.cluster).of(i)
         return None if claims is None else binder_of(self.cluster).possible(claims)
 
     def refuses(self, i: int) -> bool:
         """Whether a claim of the pod cannot be bound."""
         claims = claims_of(self.cluster).of(i)
-        return claims is not None and bool(claims.refusal)
+        return claims is not None and bool(claims.rejection_reason)
 
-    def filter_all(self, data: Need, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
-        return binder_of(self.cluster).judge(data)
+    def filter_all(self, data: BindingRequest, state: "State", i: int) -> Verdicts:
+        """Return every node's verdict."""
+        return binder_of(self.cluster).verdicts(data)
 
-    def fork(self, data: Need, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: BindingRequest, state: "State", i: int, n: int) -> _Fork:
         """Return the node; adding or removing pods does not affect volumes."""
         return _Fork(data, n)
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node."""
-        return binder_of(self.cluster).judge_node(fork.need, fork.node)
+        """Return the node's verdict."""
+        return binder_of(self.cluster).verdict(fork.claims, fork.node)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Name the claims that may be meant: bound ones out of reach, unbound ones that find no volume."""

@@ -33,20 +33,20 @@ _IN_USE: Final = 2
 
 
 @dataclass(slots=True, eq=False)
-class _Wanted:
-    """The pod's disks and exclusive claims; `taken` counts the pods on a node with conflicting disks."""
+class _VolumeConflicts:
+    """The pod's disks and exclusive claims; `disk_conflicts` counts conflicting pods by node."""
 
     disks: tuple[Disk, ...]
     names: frozenset[str]
     in_use: int
-    taken: dict[int, int]
+    disk_conflicts: dict[int, int]
 
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    wanted: _Wanted
+    wanted: _VolumeConflicts
     node: int
-    taken: int
+    disk_conflicts: int
     in_use: int
 
 
@@ -61,7 +61,7 @@ class VolumeRestrictions(FilterPlugin):
         """Whether the pod has no volumes."""
         return not self.cluster.pods[i].pod.spec.volumes
 
-    def pre_filter(self, state: "State", i: int) -> _Wanted | Status | None:
+    def pre_filter(self, state: "State", i: int) -> _VolumeConflicts | Status | None:
         """Find conflicting pods; skip a pod without disks whose exclusive claims are unused."""
         uses = uses_of(self.cluster).of(i)
         volumes = state.volumes
@@ -79,29 +79,31 @@ class VolumeRestrictions(FilterPlugin):
                 in_use += volumes.users.get(use.key, 0) > 0
         if not uses.disks and not in_use:
             return None
-        taken: dict[int, int] = {}
+        disk_conflicts: dict[int, int] = {}
         if uses.disks:
             for j, n in volumes.disks.items():
-                taken[n] = taken.get(n, 0) + conflict(uses.disks, uses_of(self.cluster).of(j).disks)
-        return _Wanted(uses.disks, frozenset(exclusive), in_use, taken)
+                disk_conflicts[n] = disk_conflicts.get(n, 0) + conflict(
+                    uses.disks, uses_of(self.cluster).of(j).disks
+                )
+        return _VolumeConflicts(uses.disks, frozenset(exclusive), in_use, disk_conflicts)
 
     def refuses(self, i: int) -> bool:
         """Whether a claim of the pod does not exist."""
         claims = storage_of(self.cluster).claims
         return any(use.key not in claims for use in uses_of(self.cluster).of(i).named_claims)
 
-    def filter_all(self, data: _Wanted, state: "State", i: int) -> Verdicts:
-        """Judge every node."""
+    def filter_all(self, data: _VolumeConflicts, state: "State", i: int) -> Verdicts:
+        """Return every node's verdict."""
         verdicts: Verdicts = np.full(self.cluster.n_nodes, _IN_USE if data.in_use > 0 else 0, dtype=np.uint8)
-        verdicts[[n for n, count in data.taken.items() if count]] = _DISK
+        verdicts[[n for n, count in data.disk_conflicts.items() if count]] = _DISK
         return verdicts
 
-    def fork(self, data: _Wanted, state: "State", i: int, n: int) -> _Fork:
+    def fork(self, data: _VolumeConflicts, state: "State", i: int, n: int) -> _Fork:
         """Return the conflicts on the node, and those of the claims."""
-        return _Fork(data, n, data.taken.get(n, 0), data.in_use)
+        return _Fork(data, n, data.disk_conflicts.get(n, 0), data.in_use)
 
-    def concerned(self, data: _Wanted) -> Bools:
-        """Say which pods have volumes."""
+    def concerned(self, data: _VolumeConflicts) -> Bools:
+        """Return which pods have volumes."""
         return with_volumes(self.cluster)
 
     def add(self, fork: _Fork, j: int) -> None:
@@ -113,13 +115,13 @@ class VolumeRestrictions(FilterPlugin):
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
-        theirs = uses_of(self.cluster).of(j)
-        fork.taken += by * conflict(fork.wanted.disks, theirs.disks)
-        fork.in_use += by * sum(use.name in fork.wanted.names for use in theirs.named_claims)
+        volumes = uses_of(self.cluster).of(j)
+        fork.disk_conflicts += by * conflict(fork.wanted.disks, volumes.disks)
+        fork.in_use += by * sum(use.name in fork.wanted.names for use in volumes.named_claims)
 
     def check(self, fork: _Fork) -> int:
-        """Judge the node, disks first."""
-        if fork.taken:
+        """Filter the node, disks first."""
+        if fork.disk_conflicts:
             return _DISK
         return _IN_USE if fork.in_use > 0 else 0
 
@@ -127,17 +129,23 @@ class VolumeRestrictions(FilterPlugin):
         """Name the pods that have the disks, or the claims that others use."""
         cluster, uses = self.cluster, uses_of(self.cluster)
         if verdict == _DISK:
-            there = [j for j in state.pods_on(fork.node) if conflict(fork.wanted.disks, uses.of(j).disks)]
-            facts = {"pods": [cluster.pods[j].key for j in there]}
-            return (Missing("disk", f"a disk of the pod is held by {named(cluster, there)}", facts=facts),)
-        wanted = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.wanted.names)
+            holders_on_node = [
+                j for j in state.pods_on(fork.node) if conflict(fork.wanted.disks, uses.of(j).disks)
+            ]
+            facts = {"pods": [cluster.pods[j].key for j in holders_on_node]}
+            return (
+                Missing(
+                    "disk", f"a disk of the pod is held by {named(cluster, holders_on_node)}", facts=facts
+                ),
+            )
+        claim_keys = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.wanted.names)
         return tuple(
             Missing(key, f"claim {key} is held by {named(cluster, holders)}", facts={"claim": key})
-            for key in wanted
+            for key in claim_keys
             for holders in ([j for j in uses.users.get(key, ()) if state.node_of[j] >= 0],)
             if holders
         )
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
-        """Say which of the two it was."""
+        """Return the reason for a verdict."""
         return (REASON_DISK if verdict == _DISK else REASON_IN_USE,)

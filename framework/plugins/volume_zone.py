@@ -36,32 +36,32 @@ class VolumeZone(StaticFilter):
     fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
-        """Judge every node; skips a pod without zoned volumes, refuses one whose claim will get no volume."""
+        """Filter every node; skip a pod without zoned volumes, reject one whose claim gets no volume."""
         labels: list[Zones] = []
         storage = storage_of(self.cluster)
         for use in uses_of(self.cluster).of(i).named_claims:
             claim = storage.claims.get(use.key)
             if claim is None:
-                return self._refuse(not_found(use.name))
+                return self._reject(not_found(use.name))
             volume = claim.spec.volume_name
             if not volume:
                 name = storage.class_of(claim)
                 if not name:
-                    return self._refuse(NO_CLASS)
+                    return self._reject(NO_CLASS)
                 if name not in storage.classes:
-                    return self._refuse(f'storageclass.storage.k8s.io "{name}" not found')
+                    return self._reject(f'storageclass.storage.k8s.io "{name}" not found')
                 if not storage.waits_for_consumer(claim):
-                    return self._refuse(NO_NAME)
+                    return self._reject(NO_NAME)
                 continue
             if volume not in storage.volume_number:
-                return self._refuse(f'persistentvolume "{volume}" not found')
+                return self._reject(f'persistentvolume "{volume}" not found')
             labels += zones_of(storage.volumes[storage.volume_number[volume]])
-        return self._judge(labels) if labels else None
+        return self._zone_verdicts(labels) if labels else None
 
-    def _refuse(self, reason: str) -> Status:
+    def _reject(self, reason: str) -> Status:
         return Status(Code.UNRESOLVABLE, self.name, (reason,))
 
-    def _judge(self, labels: list[Zones]) -> Verdicts:
+    def _zone_verdicts(self, labels: list[Zones]) -> Verdicts:
         zoned = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         for key in LABELS:
             zoned |= self.cluster.domains(key).present
@@ -75,27 +75,29 @@ class VolumeZone(StaticFilter):
 
     def _has(self, key: str, values: frozenset[str]) -> Bools:
         domains = self.cluster.domains(key)
-        found = np.array([value in values for value in domains.values], dtype=np.bool_)
-        return domains.to_nodes(found, missing=False)
+        is_listed = np.array([value in values for value in domains.values], dtype=np.bool_)
+        return domains.to_nodes(is_listed, missing=False)
 
     def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
         """Report the location of each volume in another zone, and that of the node."""
         storage, labels = storage_of(self.cluster), self.cluster.nodes[n].metadata.labels
-        found: list[Missing] = []
+        shortfalls: list[Missing] = []
         for use in uses_of(self.cluster).of(i).named_claims:
             name = storage.claims[use.key].spec.volume_name
             if not name:
                 continue  # it waits for its first consumer
             volume = storage.volumes[storage.volume_number[name]]
             for key, places in zones_of(volume):
-                known = key if key in labels else _NEW.get(key, key)
-                if labels.get(known) not in places:
-                    where = " or ".join(sorted(places))
-                    text = f"volume {volume.name} is in {key}={where}, the node has {label_of(labels, known)}"
+                node_key = key if key in labels else _NEW.get(key, key)
+                if labels.get(node_key) not in places:
+                    zones = " or ".join(sorted(places))
+                    text = (
+                        f"volume {volume.name} is in {key}={zones}, the node has {label_of(labels, node_key)}"
+                    )
                     facts = {"volume": volume.name, "topologyKey": key, "domains": sorted(places)}
-                    found.append(Missing(key, text, facts=facts))
-        return tuple(found)
+                    shortfalls.append(Missing(key, text, facts=facts))
+        return tuple(shortfalls)
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
-        """Say that the node is elsewhere."""
+        """Report that the node is elsewhere."""
         return (REASON,)

@@ -57,7 +57,10 @@ class Gangs:
         gang = spec.scheduling_policy.gang if spec is not None else None
         known = sum(map(self._counts, self._objects.members(name)))
         least = gang.min_count if gang is not None else None
-        return missing_of_group(name, exists=spec is not None, workload=there, least=least, known=known) or ""
+        return (
+            missing_of_group(name, exists=spec is not None, workload=there, min_count=least, n_members=known)
+            or ""
+        )
 
     def _spec(self, name: GroupName) -> GroupSpec | None:
         if not name.workload:

@@ -15,7 +15,9 @@ from ..index.matchers import Matcher
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
-Kind = Literal["required_affinity", "required_anti_affinity", "preferred_affinity", "preferred_anti_affinity"]
+TermKind = Literal[
+    "required_affinity", "required_anti_affinity", "preferred_affinity", "preferred_anti_affinity"
+]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -27,7 +29,7 @@ class TermGroup:
 
 
 @cached(Dependency.NODES)
-def term_groups(cluster: "Cluster", kind: Kind) -> tuple[TermGroup, ...]:
+def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
     weights: dict[AffinityTerm, dict[int, int]] = {}
     for unit, j in enumerate(cluster.unit_pods):
@@ -42,7 +44,7 @@ def term_groups(cluster: "Cluster", kind: Kind) -> tuple[TermGroup, ...]:
 
 
 @cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_cls))
-def groups_about(cluster: "Cluster", kind: Kind, i: int) -> tuple[TermGroup, ...]:
+def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     """Return the terms of one kind, carried by pods that may be there, that match incoming pod i."""
     if not term_groups(cluster, kind):
         return ()
@@ -65,6 +67,6 @@ def term_matcher(cluster: "Cluster", *terms: AffinityTerm) -> Matcher | None:
 
 
 @cached(Dependency.NODES)
-def _term_index(cluster: "Cluster", kind: Kind) -> SelectorIndex[TermGroup]:
+def _term_index(cluster: "Cluster", kind: TermKind) -> SelectorIndex[TermGroup]:
     groups = term_groups(cluster, kind)
     return SelectorIndex((g.term.namespaces, g.term.selector, g) for g in groups if g.term.selector)

@@ -54,14 +54,14 @@ class Budget:
 @cached(Dependency.INPUT)
 def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
     """Return the budgets that can cover a pod, in input order."""
-    found: list[Budget] = []
+    resolved: list[Budget] = []
     for pdb in cluster.snapshot.pod_disruption_budgets:
         selector = pdb.spec.selector
         if selector is None or selector.compiled.is_empty:
             continue
-        found.append(
+        resolved.append(
             Budget(
-                index=len(found),
+                index=len(resolved),
                 key=pdb.key,
                 namespace=pdb.namespace,
                 allowed=max(pdb.status.disruptions_allowed or 0, 0),
@@ -69,7 +69,7 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
                 selector=selector.compiled,
             )
         )
-    return tuple(found)
+    return tuple(resolved)
 
 
 @cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_cls)

@@ -96,29 +96,29 @@ def _by_leaf(cluster: "Cluster") -> dict[int, Composite]:
 
 @cached(Dependency.STRUCTURE)
 def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
-    found: dict[int, tuple[Composite, ...]] = {}
+    ancestors: dict[int, tuple[Composite, ...]] = {}
     for root in composites(cluster):
         for item in root.inner():
             for leaf in item.leaves():
-                found[leaf.index] = (*found.get(leaf.index, ()), item)
-    return found
+                ancestors[leaf.index] = (*ancestors.get(leaf.index, ()), item)
+    return ancestors
 
 
 def _read(cluster: "Cluster") -> tuple[Composite, ...]:
     trees = hierarchy(cluster)
     if trees is None:
         return ()
-    made = _Maker(cluster, trees)
+    builder = _TreeBuilder(cluster, trees)
     roots: dict[str, None] = {}
     for group in groups(cluster):
         path = trees.path(group.key) if group.parent else []
         # The groups of a tree that is too deep wait, each by itself.
         if path and trees.complete(path) and not trees.is_too_deep(path[-1]):
             roots.setdefault(path[-1])
-    return tuple(made.composite(root) for root in roots)
+    return tuple(builder.composite(root) for root in roots)
 
 
-class _Maker:
+class _TreeBuilder:
     """Makes trees, numbering CompositePodGroups after the groups, children before parents."""
 
     def __init__(self, cluster: "Cluster", trees: Hierarchy) -> None:
@@ -135,7 +135,7 @@ class _Maker:
         index, self._next = self._next, self._next + 1
         waits = next((leaf.waits for leaf in below if leaf.waits is not None), None)
         running = tuple(i for leaf in below for i in leaf.running)
-        whole = is_evicted_whole(self._cluster, item.spec)
+        is_atomic = is_evicted_whole(self._cluster, item.spec)
         return Composite(
             index=index,
             key=key,
@@ -153,8 +153,8 @@ class _Maker:
             preferred_keys=(),
             waits=waits,
             enqueued=all(leaf.enqueued for leaf in below),
-            evicted_whole=whole,
-            unit=tuple(i for i in running if whole and not self._cluster.pods[i].terminating),
+            evicted_whole=is_atomic,
+            unit=tuple(i for i in running if is_atomic and not self._cluster.pods[i].terminating),
             priority=item.spec.priority,
             cycle=V1_37,
             parent=item.spec.parent_composite_pod_group_name or "",

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @cached(Dependency.STRUCTURE)
-def spared(cluster: Cluster) -> Bools | None:
+def never_evict_mask(cluster: Cluster) -> Bools | None:
     """Return which pods no plan evicts, bool[P]; None if no limit spares any.
 
     A pod that terminates in the input leaves in any case, so it is not among them.
@@ -30,12 +30,14 @@ def spared(cluster: Cluster) -> Bools | None:
 
 def _spared(cluster: Cluster) -> Bools | None:
     limits = cluster.snapshot.limits
-    kept = cluster.kept.union(i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations)
-    if not limits.never and limits.evictions != 0 and not kept:
+    protected = cluster.kept.union(
+        i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations
+    )
+    if not limits.never and limits.evictions != 0 and not protected:
         return None
     return np.array(
         [
-            not i.terminating and (i.index in kept or limits.spares(i.namespace, i.labels))
+            not i.terminating and (i.index in protected or limits.spares(i.namespace, i.labels))
             for i in cluster.pods
         ],
         dtype=np.bool_,
@@ -52,13 +54,15 @@ def broken_limits(cluster: Cluster, evicted: Collection[int], violations: int) -
     violations : int
         How many of them break a budget.
     """
-    limits, pods, kept = cluster.snapshot.limits, cluster.pods, spared(cluster)
-    gone = [v for v in evicted if not pods[v].terminating]
-    if kept is not None:
+    limits, pods, protected = cluster.snapshot.limits, cluster.pods, never_evict_mask(cluster)
+    victims = [v for v in evicted if not pods[v].terminating]
+    if protected is not None:
         yield from (
-            f"{pods[v].key} is evicted, but is protected from eviction" for v in sorted(gone) if kept[v]
+            f"{pods[v].key} is evicted, but is protected from eviction"
+            for v in sorted(victims)
+            if protected[v]
         )
-    if limits.evictions is not None and len(gone) > limits.evictions:
-        yield f"{len(gone)} pods are evicted, but the limit is {limits.evictions}"
+    if limits.evictions is not None and len(victims) > limits.evictions:
+        yield f"{len(victims)} pods are evicted, but the limit is {limits.evictions}"
     if limits.violations is not None and violations > limits.violations:
         yield f"{violations} victims violate their budgets, but the limit is {limits.violations}"

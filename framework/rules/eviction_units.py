@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
 def evicted_with(cluster: Cluster, group: Group) -> Group | None:
     """Return the eviction unit of a PodGroup's members: the group, an ancestor, or None if individual."""
-    whole = [item for item in (group, *above(cluster, group)) if item.evicted_whole]
-    return whole[-1] if whole else None
+    atomic = [item for item in (group, *above(cluster, group)) if item.evicted_whole]
+    return atomic[-1] if atomic else None
 
 
 @cached(Dependency.STRUCTURE)
@@ -57,8 +57,8 @@ def _nodes_of(cluster: Cluster, group: Group) -> tuple[int, ...]:
 
 
 def _units(cluster: Cluster) -> tuple[Group, ...]:
-    found = {unit.index: unit for group in groups(cluster) if (unit := evicted_with(cluster, group))}
-    return tuple(unit for unit in found.values() if unit.unit)
+    by_index = {unit.index: unit for group in groups(cluster) if (unit := evicted_with(cluster, group))}
+    return tuple(unit for unit in by_index.values() if unit.unit)
 
 
 @cached(Dependency.STRUCTURE)

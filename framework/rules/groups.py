@@ -179,7 +179,7 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
     places = {i: place for place, i in enumerate(cluster.pending)}
     gated = frozenset(cluster.gated)
     trees = _Trees(cluster, members)
-    found: list[Group] = []
+    all_groups: list[Group] = []
     for reference, pods in members.items():
         if reference.workload:
             rules = templates.get((reference.namespace, reference.workload, reference.group))
@@ -190,18 +190,18 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
         min_count, desired_count = _policy(cluster, spec)
         topology = _topology(cluster, spec)
         running = tuple(i for i in pods if cluster.pods[i].initial_node >= 0)
-        whole = is_evicted_whole(cluster, spec)
+        is_atomic = is_evicted_whole(cluster, spec)
         cycle = _cycle_of(cluster, queued or pods)
         deleted = _deleted(cluster, pods) if cycle.deleted_lead else []
-        known = [i for i in pods if _is_schedulable(cluster, i)] if cycle.counts_schedulable else pods
-        missing = _waits(cluster, reference, rules, min_count, len(known), trees)
+        counted = [i for i in pods if _is_schedulable(cluster, i)] if cycle.counts_schedulable else pods
+        missing = _waits(cluster, reference, rules, min_count, len(counted), trees)
         popped = sorted((*queued, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i))
-        waits = missing or trees.at_odds(reference)
+        waits = missing or trees.inconsistency(reference)
         if waits is None:
-            waits = _at_odds(reference, rules, [cluster.pods[i] for i in popped], cycle)
-        found.append(
+            waits = _inconsistency(reference, rules, [cluster.pods[i] for i in popped], cycle)
+        all_groups.append(
             Group(
-                index=len(found),
+                index=len(all_groups),
                 key=reference.key,
                 name=reference.name,
                 namespace=reference.namespace,
@@ -210,21 +210,21 @@ def _read(cluster: "Cluster") -> tuple[Group, ...]:
                 pending=tuple(queued),
                 deleted=tuple(deleted),
                 gated=tuple(i for i in pods if i in gated),
-                known=tuple(known),
+                known=tuple(counted),
                 min_count=min_count,
                 desired_count=desired_count,
                 topology_keys=_keys(topology, "Required"),
                 preferred_keys=_keys(topology, "Preferred"),
                 waits=waits,
                 enqueued=missing is None,
-                evicted_whole=whole,
-                unit=tuple(i for i in running if whole and not cluster.pods[i].terminating),
+                evicted_whole=is_atomic,
+                unit=tuple(i for i in running if is_atomic and not cluster.pods[i].terminating),
                 priority=spec.priority,
                 cycle=cycle,
                 parent=trees.parent(spec),
             )
         )
-    return tuple(found)
+    return tuple(all_groups)
 
 
 def _cycle_of(cluster: "Cluster", pods: Sequence[int]) -> WorkloadCycle:
@@ -284,9 +284,9 @@ class _Trees:
     def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)
         self._native = knows_trees(cluster.gates)
-        self._known = {r.key: len(pods) for r, pods in members.items() if not r.workload}
+        self._member_counts = {r.key: len(pods) for r, pods in members.items() if not r.workload}
         self._queued: dict[str, list[PodInfo]] = {}
-        self._at_odds: dict[str, str | None] = {}
+        self._inconsistencies: dict[str, str | None] = {}
         for i in cluster.pending if self._hierarchy is not None else ():
             reference = group_name(cluster.pods[i].pod)
             root = self._root(reference) if reference is not None else ""
@@ -302,19 +302,19 @@ class _Trees:
     def waits(self, reference: GroupName) -> str | None:
         """Return why the tree of a PodGroup waits."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
-        return self._hierarchy.waits(reference.key, self._known)
+        return self._hierarchy.waits(reference.key, self._member_counts)
 
-    def at_odds(self, reference: GroupName) -> str | None:
-        """Say why a tree's cycle ends in an error: all its groups and pods have one priority."""
+    def inconsistency(self, reference: GroupName) -> str | None:
+        """Return why a tree's cycle ends in an error: all its groups and pods have one priority."""
         root = self._root(reference)
         if self._hierarchy is None or root not in self._queued:
             return None
-        if root not in self._at_odds:
+        if root not in self._inconsistencies:
             version = self._hierarchy.composites[root].api_version
             rules = [_Rules(self._hierarchy.spec(node), version) for node in self._hierarchy.below(root)]
-            found = (_at_odds(reference, each, self._queued[root], V1_37) for each in rules)
-            self._at_odds[root] = next((text for text in found if text is not None), None)
-        return self._at_odds[root]
+            messages = (_inconsistency(reference, each, self._queued[root], V1_37) for each in rules)
+            self._inconsistencies[root] = next((text for text in messages if text is not None), None)
+        return self._inconsistencies[root]
 
     def _root(self, reference: GroupName) -> str:
         if self._hierarchy is None or reference.workload:
@@ -328,7 +328,7 @@ def _waits(
     reference: GroupName,
     rules: _Rules | None,
     min_count: int | None,
-    known: int,
+    n_members: int,
     trees: _Trees,
 ) -> str | None:
     """Return why GangScheduling's PreEnqueue waits: for the object, its tree, or enough pods."""
@@ -337,12 +337,14 @@ def _waits(
     if rules is not None and trees.parent(rules.spec):
         return trees.waits(reference)
     name = f"{reference.namespace}/{reference.workload}"
-    there = any(item.key == name for item in cluster.snapshot.workloads)
-    return missing_of_group(reference, exists=rules is not None, workload=there, least=min_count, known=known)
+    has_workload = any(item.key == name for item in cluster.snapshot.workloads)
+    return missing_of_group(
+        reference, exists=rules is not None, workload=has_workload, min_count=min_count, n_members=n_members
+    )
 
 
 def missing_of_group(
-    name: GroupName, *, exists: bool, workload: bool, least: int | None, known: int
+    name: GroupName, *, exists: bool, workload: bool, min_count: int | None, n_members: int
 ) -> str | None:
     """Return upstream's message for why a group's pods may not be tried yet; None if they may.
 
@@ -351,9 +353,9 @@ def missing_of_group(
     name : GroupName
     exists, workload : bool
         Whether the group is described, and whether its Workload (v1alpha1) is there.
-    least : int or None
+    min_count : int or None
         The group's `minCount`, None without a gang.
-    known : int
+    n_members : int
         The pods that count for it.
     """
     if not exists:
@@ -362,10 +364,10 @@ def missing_of_group(
         if workload:
             return f'pod group "{name.group}" doesn\'t exist for a workload "{name.workload}"'
         return f'waiting for pods\'s workload "{name.workload}" to appear in scheduling queue'
-    return TOO_FEW if least is not None and known < least else None
+    return TOO_FEW if min_count is not None and n_members < min_count else None
 
 
-def _at_odds(
+def _inconsistency(
     reference: GroupName, rules: _Rules | None, pods: Sequence["PodInfo"], cycle: WorkloadCycle
 ) -> str | None:
     """Return the error for a group whose queued pods differ in a field that must be equal.
@@ -384,8 +386,8 @@ def _at_odds(
         )
     if not cycle.one_priority or rules.spec.translated_from or rules.version not in _ONE_PRIORITY:
         return None
-    own = rules.spec.priority
-    priority = pods[0].priority if own is None else own
+    group_priority = rules.spec.priority
+    priority = pods[0].priority if group_priority is None else group_priority
     differing = next((info.priority for info in pods if info.priority != priority), None)
     if differing is not None:
         return (

@@ -67,24 +67,24 @@ class Hierarchy:
 
     def path_from(self, above: str) -> list[str]:
         """Return a CompositePodGroup and those above it, as `path` does; nothing for no name."""
-        found: list[str] = []
-        while above and above not in found:
-            found.append(above)
+        ancestors: list[str] = []
+        while above and above not in ancestors:
+            ancestors.append(above)
             item = self.composites.get(above)
             above = parent_of(item) if item is not None else ""
-        return found
+        return ancestors
 
     def complete(self, path: list[str]) -> bool:
         """Whether a path ends at a root: every parent exists, and none comes twice."""
         return path[-1] in self.composites and not parent_of(self.composites[path[-1]])
 
-    def waits(self, key: str, known: Mapping[str, int]) -> str | None:
+    def waits(self, key: str, member_counts: Mapping[str, int]) -> str | None:
         """Return why a PodGroup with a parent waits; None if its tree may be tried.
 
         Parameters
         ----------
         key : str
-        known : mapping
+        member_counts : mapping
             PodGroup to the pods that name it.
         """
         path = self.path(key)
@@ -92,16 +92,16 @@ class Hierarchy:
         if missing is not None:
             return _unready(missing)
         root = path[-1]
-        fault = self._circle(path) or self._fault(root)
-        if fault:
-            return f"invalid pod group hierarchy: {fault}"
-        return None if self._ready(Child(True, root), known) else _unready(root)
+        error = self._cycle_error(path) or self._layout_error(root)
+        if error:
+            return f"invalid pod group hierarchy: {error}"
+        return None if self._ready(Child(True, root), member_counts) else _unready(root)
 
-    def _circle(self, path: list[str]) -> str:
-        again = parent_of(self.composites[path[-1]])
-        return f"the parents of composite pod group {_quoted(again)} form a circle" if again else ""
+    def _cycle_error(self, path: list[str]) -> str:
+        repeated = parent_of(self.composites[path[-1]])
+        return f"the parents of composite pod group {_quoted(repeated)} form a circle" if repeated else ""
 
-    def _fault(self, root: str) -> str:
+    def _layout_error(self, root: str) -> str:
         """Return the fault in the layout below a root; empty if there is none."""
         if self.is_too_deep(root):
             return f"composite pod group {_quoted(root)} has more than {MOST_LEVELS} levels"
@@ -121,20 +121,20 @@ class Hierarchy:
 
     def below(self, key: str) -> list[Child]:
         """Return the root of a valid tree and all nodes below it, parents before children."""
-        found = [Child(True, key)]
-        for node in found:
-            found += self.children.get(node.key, ()) if node.composite else ()
-        return found
+        nodes = [Child(True, key)]
+        for node in nodes:
+            nodes += self.children.get(node.key, ()) if node.composite else ()
+        return nodes
 
     def spec(self, node: Child) -> PodGroupSpec:
         """Return the specification of a tree node's object."""
         return (self.composites[node.key] if node.composite else self.pod_groups[node.key]).spec
 
-    def _ready(self, node: Child, known: Mapping[str, int]) -> bool:
+    def _ready(self, node: Child, member_counts: Mapping[str, int]) -> bool:
         if not node.composite:
             gang = self.pod_groups[node.key].spec.scheduling_policy.gang
-            return gang is None or known.get(node.key, 0) >= (gang.min_count or 1)
-        ready = sum(self._ready(child, known) for child in self.children.get(node.key, ()))
+            return gang is None or member_counts.get(node.key, 0) >= (gang.min_count or 1)
+        ready = sum(self._ready(child, member_counts) for child in self.children.get(node.key, ()))
         return ready >= groups_needed(self.composites[node.key].spec)
 
 
@@ -176,11 +176,11 @@ def _read(cluster: "Cluster") -> Hierarchy | None:
     if not (native or (composites and cluster.gates.enabled("GangScheduling"))):
         return None
     below: dict[str, list[CompositePodGroup | PodGroup]] = {}
-    every: list[CompositePodGroup | PodGroup] = [*composites.values(), *pod_groups.values()]
-    for item in every:
+    all_groups: list[CompositePodGroup | PodGroup] = [*composites.values(), *pod_groups.values()]
+    for item in all_groups:
         below.setdefault(parent_of(item), []).append(item)
     below.pop("", None)
-    children = {parent: in_order(found) for parent, found in below.items()}
+    children = {parent: in_order(items) for parent, items in below.items()}
     return Hierarchy(composites, pod_groups, children)
 
 

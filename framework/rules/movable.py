@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ...models.moves import MoveOptions
     from ..index.cluster import Cluster
 
-Stays = Literal[
+UnmovableReason = Literal[
     "daemon",
     "mirror",
     "terminating",
@@ -59,10 +59,12 @@ Stays = Literal[
 ]
 """Why a running pod may not move."""
 
-WITH_NODE: Final[frozenset[Stays]] = frozenset({"daemon", "mirror", "terminating", "stops-with-node"})
+WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(
+    {"daemon", "mirror", "terminating", "stops-with-node"}
+)
 """Reasons that keep no node from being emptied."""
 
-WORDS: Final[Mapping[Stays, str]] = {
+DESCRIPTIONS: Final[Mapping[UnmovableReason, str]] = {
     "daemon": "it is a DaemonSet pod",
     "mirror": "it is a static pod",
     "terminating": "it is terminating",
@@ -101,9 +103,9 @@ class Movable:
     """
 
     pods: tuple[int, ...]
-    reasons: Mapping[int, Stays]
+    reasons: Mapping[int, UnmovableReason]
 
-    def blocking(self) -> dict[int, Stays]:
+    def blocking(self) -> dict[int, UnmovableReason]:
         """Return the pods that stay and keep their node from being emptied."""
         return {i: reason for i, reason in self.reasons.items() if reason not in WITH_NODE}
 
@@ -130,7 +132,7 @@ def movable(
     reasons = {i: why_not(cluster, i, options) for i in cluster.bound}
     moving = {i for i, reason in reasons.items() if reason is None and (among is None or i in among)}
 
-    def keep(pods: Iterable[int], reason: Stays) -> None:
+    def keep(pods: Iterable[int], reason: UnmovableReason) -> None:
         for i in moving.intersection(pods):
             reasons[i] = reason
             moving.remove(i)
@@ -146,13 +148,13 @@ def movable(
             (cluster.pod_index[key] for key in _restarts(cluster).groups if key in cluster.pod_index),
             "restarts-group",
         )
-    sharers, wholes = volume_sharers(cluster), whole_units(cluster)
-    in_whole = {i for pods in wholes for i in pods}
-    keep((i for i in in_whole if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
-    for pods in merged_sets((*sharers, *wholes, *restarting)):
+    sharers, atomic = volume_sharers(cluster), atomic_units(cluster)
+    in_atomic = {i for pods in atomic for i in pods}
+    keep((i for i in in_atomic if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
+    for pods in merged_sets((*sharers, *atomic, *restarting)):
         if not moving.issuperset(pods):
             keep((i for members in restarting if members[0] in pods for i in members), "restarts-group")
-            keep(in_whole.intersection(pods), "evicted-whole")
+            keep(in_atomic.intersection(pods), "evicted-whole")
             keep(pods, "shared-volume")
     return Movable(
         tuple(i for i, reason in reasons.items() if reason is None),
@@ -160,7 +162,7 @@ def movable(
     )
 
 
-def whole_units(cluster: Cluster) -> list[tuple[int, ...]]:
+def atomic_units(cluster: Cluster) -> list[tuple[int, ...]]:
     """Return the pods that move all or none. A queue's gang is such a unit only in its own preemption."""
     snapshot = cluster.snapshot
     translated = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
@@ -195,7 +197,7 @@ def _restarts(cluster: Cluster) -> Restarts:
     return restarts_of(cluster.snapshot)
 
 
-def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
+def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason | None:
     """Return why running pod i may not move, regardless of other pods; None if it may."""
     info = cluster.pods[i]
     pod, annotations = info.pod, info.pod.metadata.annotations
@@ -205,16 +207,16 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> Stays | None:
     kinds, workers, waiting = _workload_kinds(cluster), _finished_workers(cluster), _behind_unready(cluster)
     template, owner = factory.owners.template(pod), factory.owners.of(pod)
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
-    heeded = not options.ignore_annotations
+    use_annotations = not options.ignore_annotations
     selected = any(each.matches(info.namespace, info.labels) for each in options.never_move)
-    rules: tuple[tuple[Stays, bool], ...] = (
+    rules: tuple[tuple[UnmovableReason, bool], ...] = (
         ("terminating", info.terminating),
         ("stops-with-node", stops_with_node(kinds, pod)),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
         ("never-move", selected),
-        ("safe-to-evict", heeded and annotations.get(SAFE_TO_EVICT) == "false"),
-        ("do-not-disrupt", heeded and do_not_disrupt(pod, cluster.snapshot.now)),
+        ("safe-to-evict", use_annotations and annotations.get(SAFE_TO_EVICT) == "false"),
+        ("do-not-disrupt", use_annotations and do_not_disrupt(pod, cluster.snapshot.now)),
         ("empty-dir", not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes)),
         ("host-path", not options.ignore_host_path and any(v.host_path is not None for v in volumes)),
         ("names-node", bool(template and template.spec.node_name)),

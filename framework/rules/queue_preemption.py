@@ -1,4 +1,4 @@
-"""Who may preempt whom in job queues, besides the rule of priorities (`models.kubernetes.queueing`)."""
+"""Preemption rules of job queues, in addition to priorities (`models.kubernetes.queueing`)."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ def victim_class(cluster: Cluster, i: int) -> str:
 
 def may_evict(cluster: Cluster, pod: int, victim: int) -> bool:
     """Whether the queues of two pods let one evict the other."""
-    rights, info = cluster.pods[pod].pod.spec.queueing or UNQUEUED, cluster.pods[victim]
+    queueing, info = cluster.pods[pod].pod.spec.queueing or UNQUEUED, cluster.pods[victim]
     if name := victim_class(cluster, victim):
-        return name in rights.preempts
-    return info.terminating or info.priority < rights.evicts_below
+        return name in queueing.preempts
+    return info.terminating or info.priority < queueing.evicts_below
 
 
 def preempts_by_priority(cluster: Cluster, i: int) -> bool:

@@ -65,12 +65,12 @@ class ScoredResources:
         info = cluster.pods[i]
         request = info.score_request if defaults else info.request
         numbered = [(cluster.resource_index[item.name], item.weight) for item in resources]
-        kept = [(r, weight) for r, weight in numbered if r <= EPHEMERAL_STORAGE or request[r]]
-        numbers = [r for r, _ in kept]
+        scored = [(r, weight) for r, weight in numbered if r <= EPHEMERAL_STORAGE or request[r]]
+        numbers = [r for r, _ in scored]
         return cls(
             rows=rows_of(numbers),
             request=np.array([request[r] for r in numbers], dtype=cluster.dtype).reshape(-1, 1),
-            weights=np.array([weight for _, weight in kept], dtype=np.int64).reshape(-1, 1),
+            weights=np.array([weight for _, weight in scored], dtype=np.int64).reshape(-1, 1),
             defaulted=np.array(
                 [k for k, r in enumerate(numbers) if defaults and r in _WITH_DEFAULTS], dtype=np.int64
             ),
@@ -89,12 +89,12 @@ class ScoredResources:
         taken : int[R, K]
             How much is taken with the pod there.
         """
-        offered = block(cluster.allocatable, self.rows, nodes)
+        allocatable = block(cluster.allocatable, self.rows, nodes)
         if len(self.defaulted) == len(self.numbers):
-            taken = block(state.nonzero, self.rows, nodes)
+            requested = block(state.nonzero, self.rows, nodes)
         else:
-            taken = block(state.requested, self.rows, nodes)
+            requested = block(state.requested, self.rows, nodes)
             if len(self.defaulted):
-                taken[self.defaulted] = block(state.nonzero, self.numbers[self.defaulted], nodes)
-        has: Bools = np.asarray(offered > 0, dtype=np.bool_)
-        return has, np.maximum(offered, 1), taken + self.request
+                requested[self.defaulted] = block(state.nonzero, self.numbers[self.defaulted], nodes)
+        has: Bools = np.asarray(allocatable > 0, dtype=np.bool_)
+        return has, np.maximum(allocatable, 1), requested + self.request

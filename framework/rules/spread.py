@@ -141,9 +141,9 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     args = _args(cluster, info)
     if args is None:
         return ()
-    own = info.pod.spec.topology_spread_constraints
-    if own:
-        return tuple(_parse(c, index, info, cluster.gates) for index, c in enumerate(own))
+    explicit = info.pod.spec.topology_spread_constraints
+    if explicit:
+        return tuple(_parse(c, index, info, cluster.gates) for index, c in enumerate(explicit))
     if info.default_selector.is_empty:
         return ()
     defaults = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
@@ -186,8 +186,8 @@ def requires_all_keys(cluster: "Cluster", i: int) -> bool:
     They are, unless the constraints are the system's defaults.
     """
     args = _args(cluster, cluster.pods[i])
-    own = cluster.pods[i].pod.spec.topology_spread_constraints
-    return bool(own) or args is None or args.defaulting_type != "System"
+    explicit = cluster.pods[i].pod.spec.topology_spread_constraints
+    return bool(explicit) or args is None or args.defaulting_type != "System"
 
 
 @cached(Dependency.NODES, key=lambda _cluster, constraints: tuple([c.topology_key for c in constraints]))

@@ -16,6 +16,6 @@ from ..index.taints import first_untolerated
 def tolerated_mask(cluster: Cluster, tolerations: tuple[Toleration, ...]) -> Bools:
     """Which nodes have no untolerated NoSchedule or NoExecute taint; bool[N], shared."""
     classes = cluster.taints
-    found = [first_untolerated(t, tolerations, cluster.gates) for t in classes.lists]
-    clean = np.array([taint is None for taint in found], dtype=np.bool_)
+    untolerated = [first_untolerated(t, tolerations, cluster.gates) for t in classes.lists]
+    clean = np.array([taint is None for taint in untolerated], dtype=np.bool_)
     return clean[classes.of_node]

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def belonging_level(levels: Sequence[int], priority: int, guard: int | None = None) -> int | None:
+def charged_level(levels: Sequence[int], priority: int, guard: int | None = None) -> int | None:
     """Return the lowest level above a priority, and at or above a guard; None if there is none."""
     above = [level for level in levels if level > priority and (guard is None or level >= guard)]
     return min(above) if above else None
@@ -33,10 +33,13 @@ def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
     to two levels; all of the input count, so that every part of a round has the same tiers.
     """
     levels = cluster.levels
-    found = {(belonging_level(levels, priority), priority) for priority in cluster.priorities}
-    found |= {
-        (belonging_level(levels, info.priority, info.guard), info.priority)
+    pairs = {(charged_level(levels, priority), priority) for priority in cluster.priorities}
+    pairs |= {
+        (charged_level(levels, info.priority, info.guard), info.priority)
         for info in cluster.pods
         if info.guard is not None and charged_budgets(cluster, info.index)
     }
-    return {level: sorted((q for at, q in found if at == level), reverse=True) for level in levels}
+    return {
+        level: sorted((q for victim_level, q in pairs if victim_level == level), reverse=True)
+        for level in levels
+    }

@@ -12,27 +12,27 @@ from ..cycle.preemption import GUARDED
 if TYPE_CHECKING:
     from ..cycle.filter_result import FilterResult
     from ..index.cluster import Cluster
-    from ..state.nominations import Beside
+    from ..state.nominations import Nominees
     from ..state.state import State
 
 _GUARD: Final = GUARDED.partition("{guard}")[0]
 
 
 def terminating_in_the_way(
-    cluster: "Cluster", state: "State", result: "FilterResult", n: int, nominated: "Beside"
+    cluster: "Cluster", state: "State", result: "FilterResult", n: int, nominated: "Nominees"
 ) -> list[int]:
     """Return the pods that are being deleted on node n if the pod of `result` fits once they are gone."""
-    leaving = [j for j in state.pods_on(n) if state.terminating[j]]
-    if not leaving or result.cycle.rejected is not None:
+    terminating = [j for j in state.pods_on(n) if state.terminating[j]]
+    if not terminating or result.cycle.rejected is not None:
         return []
     node = NodeFilter(cluster, state, result.cycle, n)
-    for j in leaving:
+    for j in terminating:
         node.remove(j)
     if not node.passes(nominated):
         return []
     # Those that can be put back are not in the way.
     needed: list[int] = []
-    for j in leaving:
+    for j in terminating:
         node.add(j)
         if not node.passes(nominated):
             node.remove(j)
@@ -48,9 +48,9 @@ def causes(rows: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
     rows : sequence of mapping
         The document's `nodes`, the nearest miss first.
     """
-    refused = [row for row in rows if not row["fits"]]
-    yield from _guards(refused)
-    for row in refused:
+    rejected = [row for row in rows if not row["fits"]]
+    yield from _guards(rejected)
+    for row in rejected:
         if row["terminating"]:
             pods = ", ".join(row["terminating"])
             be = "is" if len(row["terminating"]) == 1 else "are"
@@ -60,20 +60,20 @@ def causes(rows: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
                 "pods": row["terminating"],
                 "text": f"{row['node']} fits it once {pods}, which {be} being deleted, {be} gone",
             }
-    yield from _counters(refused)
+    yield from _counters(rejected)
 
 
-def _guards(refused: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
+def _guards(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
     nodes: dict[str, list[str]] = {}
-    for row in refused:
+    for row in rejected:
         for reason in (row["preemption"] or {}).get("reasons", ()):
             if reason.startswith(_GUARD):
                 nodes.setdefault(reason.removeprefix(_GUARD), []).append(row["node"])
-    for guard, there in nodes.items():
-        where = there[0] if len(there) == 1 else f"{len(there)} nodes"
+    for guard, node_names in nodes.items():
+        where = node_names[0] if len(node_names) == 1 else f"{len(node_names)} nodes"
         yield {
             "kind": "guard",
-            "nodes": there,
+            "nodes": node_names,
             "guard": int(guard),
             "text": (
                 f"lower-priority pods on {where} are guarded: only priority {guard} or higher may evict "
@@ -82,12 +82,12 @@ def _guards(refused: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
         }
 
 
-def _counters(refused: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
+def _counters(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
     nodes: dict[str, list[str]] = {}
-    for row in refused:
+    for row in rejected:
         for rejection in (row, *row["also"]):
             for item in rejection["missing"]:
                 if item["what"] == "counter":
                     nodes.setdefault(item["text"], []).append(row["node"])
-    for text, there in nodes.items():
-        yield {"kind": "counter", "nodes": there, "text": text}
+    for text, node_names in nodes.items():
+        yield {"kind": "counter", "nodes": node_names, "text": text}

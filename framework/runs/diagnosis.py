@@ -44,7 +44,7 @@ class Diagnosis:
 
 
 def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
-    """Say why pod i is not placed in `state`.
+    """Return why pod i is not placed in `state`.
 
     Parameters
     ----------
@@ -62,20 +62,20 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
         return Diagnosis(f"no scheduler profile matches the pod's schedulerName {info.scheduler!r}")
     group = group_in_cycle(cluster, i)
     if group is not None:
-        found = _reasons(cluster, state, group).get(i)
-        if found is not None:
-            return Diagnosis(*found)
+        reason = _reasons(cluster, state, group).get(i)
+        if reason is not None:
+            return Diagnosis(*reason)
     if not cluster.n_nodes:
         return Diagnosis(NO_NODES)
     # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
-    known = _latest_diagnoses(cluster)
+    latest = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
     for kind in (kind_of(cluster, state, i), info.cls):
-        moment, diagnosis = known.get((kind, nominated), (None, None))
+        moment, diagnosis = latest.get((kind, nominated), (None, None))
         if diagnosis is not None and moment == _moment(state):
             return diagnosis
-    kind, diagnosis = _judge(cluster, state, i)
-    known[kind, nominated] = _moment(state), diagnosis
+    kind, diagnosis = _diagnose(cluster, state, i)
+    latest[kind, nominated] = _moment(state), diagnosis
     return diagnosis
 
 
@@ -88,41 +88,41 @@ def _moment(state: "State") -> _Moment:
 
 def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
     """Return why a group's members are not placed, judged once for each state."""
-    known = _latest_group_reasons(cluster)
-    moment, found = known.get(group.index, (None, {}))
+    latest = _latest_group_reasons(cluster)
+    moment, reasons = latest.get(group.index, (None, {}))
     if moment != _moment(state):
-        found = reasons_of_group(cluster, state, group, _spent(cluster, state))
-        known[group.index] = _moment(state), found
-    return found
+        reasons = reasons_of_group(cluster, state, group, _pdbs_after_evictions(cluster, state))
+        latest[group.index] = _moment(state), reasons
+    return reasons
 
 
-def _spent(cluster: "Cluster", state: "State") -> PdbTracker:
+def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
     """Return the budgets after charging the pods that are gone; shared, and not to be charged further."""
-    latest = _latest_ledger(cluster)
+    latest = _latest_pdb_tracker(cluster)
     if state.version not in latest:
         latest.clear()
         pdb_tracker = latest[state.version] = PdbTracker(cluster)
         bound = _bound_pods(cluster)
-        gone = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
-        pdb_tracker.pay(gone)
-        pdb_tracker.count(gone)
+        evicted = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
+        pdb_tracker.pay(evicted)
+        pdb_tracker.count(evicted)
     return latest[state.version]
 
 
-def _judge(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
+def _diagnose(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
     """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
     framework = framework_for(cluster, i)
     result = framework.filter_all(state, i, nominated=True)
     # errors and PreFilter's refusals name the pod's claims
     named = result.pre_filter is not None or bool(result.error())
     kind = cluster.pods[i].cls if named else kind_of(cluster, state, i)
-    return kind, _words(framework, state, i, result)
+    return kind, _diagnosis_of(framework, state, i, result)
 
 
-def _words(framework: "Framework", state: "State", i: int, result: "FilterResult") -> Diagnosis:
+def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "FilterResult") -> Diagnosis:
     cluster = framework.cluster
-    refusal = result.pre_filter
-    rejectors = {refusal.plugin} if refusal is not None else set(result.plugins)
+    rejection = result.pre_filter
+    rejectors = {rejection.plugin} if rejection is not None else set(result.plugins)
     blocked_by = tuple(name for name in framework.profile.rejectors if name in rejectors)
     failed = None if result.error() else framework.binding_error(state, i)
     if len(result.feasible) and failed is not None:
@@ -132,10 +132,10 @@ def _words(framework: "Framework", state: "State", i: int, result: "FilterResult
         text = fit_error(cluster.n_nodes, result.status_counts())
         return Diagnosis(f"{len(result.feasible)}{text[1:]}", blocked_by)
     if result.error() or i in state.nominated:
-        cycle = schedule_one(framework, state, i, _spent(cluster, state))
+        cycle = schedule_one(framework, state, i, _pdbs_after_evictions(cluster, state))
     else:
         cycle = Cycle(i, result)
-        run_post_filter(framework, state, cycle, _spent(cluster, state))
+        run_post_filter(framework, state, cycle, _pdbs_after_evictions(cluster, state))
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)
 
 
@@ -150,7 +150,7 @@ def _latest_group_reasons(cluster: "Cluster") -> dict[int, tuple[_Moment, dict[i
 
 
 @cached(Dependency.STRUCTURE)
-def _latest_ledger(cluster: "Cluster") -> dict[int, PdbTracker]:
+def _latest_pdb_tracker(cluster: "Cluster") -> dict[int, PdbTracker]:
     return {}
 
 

@@ -31,7 +31,7 @@ from ..rules.supported import require_supported
 from ..state.state import State
 from ..workload.cycle import schedule_group
 from ..workload.outcome import Member
-from ..workload.units import opening, units
+from ..workload.units import initial_state, units
 from .causes import causes, terminating_in_the_way
 from .quota_causes import quota_causes
 
@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from ..cycle.candidate_cost import Candidate
 
-_NEAR: Final = 3
-_ALIKE: Final = 0.75
+_MAX_SUGGESTIONS: Final = 3
+_MIN_SIMILARITY: Final = 0.75
 """The number of names suggested for an unknown pod, and their minimum similarity."""
 
 
@@ -68,12 +68,12 @@ class Rejection:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Moment:
+class _Turn:
     """A pod's turn: the state in which it is tried, its cycle, the budgets, and its message."""
 
     state: State
     cycle: Cycle
-    ledger: PdbTracker
+    pdb_tracker: PdbTracker
     message: str
     group: str = ""
     placement: str = ""
@@ -128,13 +128,13 @@ def explain(
         }
     document["place"] = None if alone else queue.index(i) + 1
     document["queue"] = len(queue)
-    moment = _turn(cluster, i, alone=alone)
-    rows = _nodes(cluster, moment)
-    hidden = list(causes(rows)) if moment.cycle.outcome != "bound" else []
-    if moment.cycle.outcome != "bound":
-        over = quota_causes(cluster, moment.state, i)
+    turn = _turn(cluster, i, alone=alone)
+    rows = _nodes(cluster, turn)
+    hidden = list(causes(rows)) if turn.cycle.outcome != "bound" else []
+    if turn.cycle.outcome != "bound":
+        over = quota_causes(cluster, turn.state, i)
         hidden = [*({"kind": "quota", **item.document()} for item in over), *hidden]
-    return {**document, **_outcome(cluster, moment), "causes": hidden, "nodes": rows}
+    return {**document, **_outcome(cluster, turn), "causes": hidden, "nodes": rows}
 
 
 def _first_pod_of_job(cluster: Cluster, name: str) -> list["Pod"]:
@@ -159,19 +159,19 @@ def find_pod(cluster: Cluster, name: str) -> int:
     KubestowError
         If the name matches no pod or several, or the pod is not to be placed.
     """
-    found = [pod for pod in cluster.snapshot.pods if name in (pod.key, pod.name)]
+    matches = [pod for pod in cluster.snapshot.pods if name in (pod.key, pod.name)]
     instance = cluster.snapshot.name
-    found = found or _first_pod_of_job(cluster, name)
-    if not found:
+    matches = matches or _first_pod_of_job(cluster, name)
+    if not matches:
         waiting = [cluster.pods[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)]
         spelt = {info.key if "/" in name else info.pod.name for info in waiting}
-        near = sorted(get_close_matches(name, sorted(spelt), n=_NEAR, cutoff=_ALIKE))
+        near = sorted(get_close_matches(name, sorted(spelt), n=_MAX_SUGGESTIONS, cutoff=_MIN_SIMILARITY))
         hint = f"; did you mean {', '.join(near[:-1])}{' or ' if near[1:] else ''}{near[-1]}?" if near else ""
         raise KubestowError(f"{instance}: there is no pod '{name}'{hint}")
-    if len(found) > 1:
-        candidates = ", ".join(pod.key for pod in found)
-        raise KubestowError(f"{instance}: '{name}' matches {len(found)} pods: {candidates}")
-    return _placeable(cluster, found[0])
+    if len(matches) > 1:
+        candidates = ", ".join(pod.key for pod in matches)
+        raise KubestowError(f"{instance}: '{name}' matches {len(matches)} pods: {candidates}")
+    return _placeable(cluster, matches[0])
 
 
 def _placeable(cluster: Cluster, pod: "Pod") -> int:
@@ -181,8 +181,8 @@ def _placeable(cluster: Cluster, pod: "Pod") -> int:
     if pod.is_terminal:
         problem = f"has finished ({pod.status.phase})"
     elif pod.spec.node_name:
-        gone = "" if pod.spec.node_name in cluster.node_index else ", which is not in the input"
-        problem = f"is already on node {pod.spec.node_name}{gone}"
+        note = "" if pod.spec.node_name in cluster.node_index else ", which is not in the input"
+        problem = f"is already on node {pod.spec.node_name}{note}"
     elif cluster.pods[i].terminating:
         problem = "is being deleted"
     if problem:
@@ -206,9 +206,9 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
 # -- the pod's turn --
 
 
-def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
+def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
     """Schedule the pods ahead of pod i in the queue, then try pod i."""
-    state, pdb_tracker = opening(cluster), PdbTracker(cluster)
+    state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     for unit in () if alone else units(cluster, cluster.pending):
         if isinstance(unit, Group):
             group = schedule_group(cluster, state, unit, pdb_tracker)
@@ -217,7 +217,7 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
             for member in group.members(state, pdb_tracker) if i in unit.pending else ():
                 if member.cycle.pod == i:
                     return _of_member(state, member, pdb_tracker)
-            group.happen(state, pdb_tracker)
+            group.apply_to(state, pdb_tracker)
         elif unit == i:
             break
         else:
@@ -225,34 +225,34 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Moment:
     framework = framework_for(cluster, i)
     cycle = schedule_one(framework, state, i, pdb_tracker)
     complete(framework, state, cycle)
-    return _Moment(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
+    return _Turn(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
 
 
-def _of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Moment:
+def _of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Turn:
     """Evaluate a group's pod together with the members that were placed before it."""
     cycle = member.cycle
     if cycle.result is not None:
         state = cycle.result.state
-    return _Moment(state, cycle, pdb_tracker, member.message, member.group, member.placement)
+    return _Turn(state, cycle, pdb_tracker, member.message, member.group, member.placement)
 
 
-def _outcome(cluster: Cluster, moment: _Moment) -> dict[str, Any]:
-    cycle = moment.cycle
+def _outcome(cluster: Cluster, turn: _Turn) -> dict[str, Any]:
+    cycle = turn.cycle
     return {
         "result": cycle.outcome,
         "node": cluster.node_names[cycle.node] if cycle.node >= 0 else None,
-        "message": moment.message,
-        **({"podGroup": moment.group} if moment.group else {}),
-        **({"placement": moment.placement} if moment.placement else {}),
+        "message": turn.message,
+        **({"podGroup": turn.group} if turn.group else {}),
+        **({"placement": turn.placement} if turn.placement else {}),
     }
 
 
 # -- the nodes --
 
 
-def _nodes(cluster: Cluster, moment: _Moment) -> list[dict[str, Any]]:
+def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
     """Return a row for each node: feasible ones by their totals, then the nearest misses."""
-    cycle, state = moment.cycle, moment.state
+    cycle, state = turn.cycle, turn.state
     if not cluster.n_nodes:
         return []
     framework = framework_for(cluster, cycle.pod)
@@ -268,11 +268,11 @@ def _nodes(cluster: Cluster, moment: _Moment) -> list[dict[str, Any]]:
             document |= rejections[0].document()
             document["also"] = [rejection.document() for rejection in rejections[1:]]
             document["nominated"] = [cluster.pods[j].key for j in nominations.get(n, ())]
-            document["preemption"] = _preemption(cluster, moment, result, n)
-            leaving = terminating_in_the_way(
+            document["preemption"] = _preemption(cluster, turn, result, n)
+            terminating = terminating_in_the_way(
                 cluster, state, result, n, state.nominations.beside(cycle.pod, n)
             )
-            document["terminating"] = [cluster.pods[j].key for j in leaving]
+            document["terminating"] = [cluster.pods[j].key for j in terminating]
             rows.append(((1.0, *_distance(rejections), rank), document))
         else:
             document |= _scores(cycle, n)
@@ -309,52 +309,58 @@ def _rejections(
     A filter that runs last reports only on nodes that pass the others.
     """
     i = cycle.pod
-    refusal = result.pre_filter
+    rejection = result.pre_filter
     for n in range(framework.cluster.n_nodes):
         if cycle.within is not None and not cycle.within[n]:
             continue
-        if refusal is not None:
-            yield n, [Rejection(refusal, ())]
+        if rejection is not None:
+            yield n, [Rejection(rejection, ())]
         elif result.cycle.outside is not None and result.cycle.outside[n]:
             yield n, [Rejection(STATUS_OUTSIDE, ())]
         else:
-            found = _asked(result, state, i, n, nominations.get(n, ()))
-            if not found and n in nominations:
-                found = _asked(result, state, i, n, ())  # a result must not depend on a nominated pod
-            yield n, found
+            rejections = _filter_node(result, state, i, n, nominations.get(n, ()))
+            if not rejections and n in nominations:
+                rejections = _filter_node(
+                    result, state, i, n, ()
+                )  # a result must not depend on a nominated pod
+            yield n, rejections
 
 
-def _asked(result: FilterResult, state: State, i: int, n: int, beside: Sequence[int]) -> list[Rejection]:
+def _filter_node(
+    result: FilterResult, state: State, i: int, n: int, nominees: Sequence[int]
+) -> list[Rejection]:
     """Ask the filters about one node, with some nominated pods on it."""
-    found: list[Rejection] = []
+    rejections: list[Rejection] = []
     for plugin, data in result.cycle.entries:
-        if plugin.in_turn and found:
+        if plugin.in_turn and rejections:
             continue
         fork = plugin.fork(data, state, i, n)
-        for j in beside:
+        for j in nominees:
             plugin.add(fork, j)
         verdict = plugin.check(fork)
         if verdict:
-            found.append(Rejection(plugin.status(fork, verdict), plugin.missing(fork, verdict, state, i)))
-    return found
+            rejections.append(
+                Rejection(plugin.status(fork, verdict), plugin.missing(fork, verdict, state, i))
+            )
+    return rejections
 
 
-def _preemption(cluster: Cluster, moment: _Moment, result: FilterResult, n: int) -> dict[str, Any] | None:
+def _preemption(cluster: Cluster, turn: _Turn, result: FilterResult, n: int) -> dict[str, Any] | None:
     """Describe the effect of evictions on a node; None if the pod may not or need not evict."""
-    cycle, made = moment.cycle, moment.cycle.preemption
-    if made is None or made.ineligible or cycle.result is None:
+    cycle, preemption = turn.cycle, turn.cycle.preemption
+    if preemption is None or preemption.ineligible or cycle.result is None:
         return None
-    tried: Candidate | Status = NOT_HELPFUL
+    candidate: Candidate | Status = NOT_HELPFUL
     if result.codes[n] == Code.UNSCHEDULABLE:
         framework = framework_for(cluster, cycle.pod)
-        tried = dry_run(framework, moment.state, cycle.pod, n, result, moment.ledger)
-    if isinstance(tried, Status):
-        return {"helps": False, "reasons": list(tried.reasons)}
+        candidate = dry_run(framework, turn.state, cycle.pod, n, result, turn.pdb_tracker)
+    if isinstance(candidate, Status):
+        return {"helps": False, "reasons": list(candidate.reasons)}
     return {
         "helps": True,
         "victims": [
-            {"pod": cluster.pods[j].key, "priority": cluster.pods[j].priority} for j in tried.victims
+            {"pod": cluster.pods[j].key, "priority": cluster.pods[j].priority} for j in candidate.victims
         ],
-        "violations": tried.violations,
-        "chosen": made.best is not None and made.best.node == n,
+        "violations": candidate.violations,
+        "chosen": preemption.best is not None and preemption.best.node == n,
     }

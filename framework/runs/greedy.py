@@ -27,9 +27,9 @@ from ..dra.index import claim_keys
 from ..rules.groups import Group
 from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
-from ..workload.composite_rules import gaining_stand
+from ..workload.composite_rules import gaining_groups_have_quorum
 from ..workload.cycle import schedule_group
-from ..workload.units import opening, units
+from ..workload.units import initial_state, units
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -67,111 +67,118 @@ class GreedyOutcome:
 
 def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = unwatched) -> GreedyOutcome:
     """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods."""
-    run = _Run(cluster, watch)
+    run = _GreedyRun(cluster, watch)
     with no_collection():
         while run.one_pass():
             pass
     return run.outcome
 
 
-class _Run:
+class _GreedyRun:
     def __init__(self, cluster: "Cluster", watch: ProgressListener) -> None:
         self._cluster = cluster
-        self._watch = watch
-        self._ledger = PdbTracker(cluster)
-        self._state = opening(cluster)
-        self._waiting = list(cluster.pending)
+        self._listener = watch
+        self._pdb_tracker = PdbTracker(cluster)
+        self._state = initial_state(cluster)
+        self._pending = list(cluster.pending)
         # A nomination of the input has no victims of its own.
-        self._expected: dict[int, tuple[int, ...]] = {}
-        self._hopeless: set[tuple[Hashable, int, int]] = set()
+        self._victims_of: dict[int, tuple[int, ...]] = {}
+        self._failed: set[tuple[Hashable, int, int]] = set()
         # The pods that, in the current pass, wait for a terminating pod on their nominated node.
         self._awaiting_victims: set[int] = set()
         # The nominations that passes have ended with since a pod was last bound or left.
         self._seen: set[frozenset[tuple[int, int]]] = set()
-        self._gone: set[int] = set()
+        self._evicted: set[int] = set()
         self.outcome = GreedyOutcome(self._state)
 
     def one_pass(self) -> bool:
         """Try each pending pod, remove victims and bind nominated pods; return whether anything changed."""
         self.outcome.passes += 1
         before = len(self.outcome.steps)
-        leaving: dict[int, int] = {}
+        victims: dict[int, int] = {}
         self._awaiting_victims.clear()
-        tried, phase = 0, f"greedy, pass {self.outcome.passes}: pods"
-        for number, unit in enumerate(units(self._cluster, self._waiting, first=self.outcome.passes == 1), 1):
+        n_tried, phase = 0, f"greedy, pass {self.outcome.passes}: pods"
+        for number, unit in enumerate(units(self._cluster, self._pending, first=self.outcome.passes == 1), 1):
             if number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
-            self._watch(phase, tried, len(self._waiting))
+            self._listener(phase, n_tried, len(self._pending))
             if isinstance(unit, Group):
-                self._try_group(unit, leaving)
-                tried += len(unit.pending)
+                self._try_group(unit, victims)
+                n_tried += len(unit.pending)
             else:
-                self._try(unit, leaving)
-                tried += 1
-        self._leave(leaving)
+                self._try(unit, victims)
+                n_tried += 1
+        self._remove_victims(victims)
         lost = self._settle_nominations()
-        done = {*self.outcome.node_of_new, *self._gone}
-        self._waiting = [i for i in self._waiting if i not in done]
+        done = {*self.outcome.node_of_new, *self._evicted}
+        self._pending = [i for i in self._pending if i not in done]
         if len(self.outcome.steps) > before:
             self._seen.clear()
             return True
         # A group that is nominated without victims, and not bound, loses its nominations again in every pass.
         ended = frozenset(self._state.nominated.items())
-        again = ended in self._seen
+        is_repeated = ended in self._seen
         self._seen.add(ended)
-        return lost and not again
+        return lost and not is_repeated
 
-    def _try(self, i: int, leaving: dict[int, int]) -> None:
+    def _try(self, i: int, victims: dict[int, int]) -> None:
         """Run a pod's cycle, unless an equivalent pod has just failed and nothing has changed."""
         state = self._state
         key = (kind_of(self._cluster, state, i), state.version, state.nominations_version)
-        if i not in state.nominated and key in self._hopeless:
+        if i not in state.nominated and key in self._failed:
             return
-        cycle = schedule_one(framework_for(self._cluster, i), state, i, self._ledger)
+        cycle = schedule_one(framework_for(self._cluster, i), state, i, self._pdb_tracker)
         if cycle.outcome == "unschedulable" and i not in state.nominated:
-            self._hopeless.add(key)
+            self._failed.add(key)
         if cycle.outcome == "nominated":
-            self._expected[i] = cycle.victims
+            self._victims_of[i] = cycle.victims
         elif cycle.preemption is not None and cycle.preemption.ineligible == WAITING:
             self._awaiting_victims.add(i)
-        self._depart([(j, i) for j in cycle.victims], leaving)
-        apply(state, cycle, self._ledger)
-        self._note(cycle)
+        self._record_victims([(j, i) for j in cycle.victims], victims)
+        apply(state, cycle, self._pdb_tracker)
+        self._record(cycle)
 
-    def _try_group(self, group: Group, leaving: dict[int, int]) -> None:
+    def _try_group(self, group: Group, victims: dict[int, int]) -> None:
         """Run a group's cycle, unless it has just failed and nothing has changed since."""
         state = self._state
         key = (~group.index, state.version, state.nominations_version)  # below the numbers of classes
-        if key in self._hopeless:
+        if key in self._failed:
             return
-        cycle = schedule_group(self._cluster, state, group, self._ledger, self._gone)
+        cycle = schedule_group(self._cluster, state, group, self._pdb_tracker, self._evicted)
         if cycle is None:
             return
         departures = list(cycle.departures())
         if not (cycle.placed or departures):
-            self._hopeless.add(key)
+            self._failed.add(key)
         outcomes = cycle.outcomes()
-        for own in outcomes:
-            if own.outcome == "nominated":
-                self._expected[own.pod] = tuple(j for j, i in departures if i == own.pod)
-            elif own.outcome == "bound" and state.nominated.get(own.pod) == own.node:
-                self.outcome.nominations[own.pod] = (own.node, self._expected.get(own.pod, ()))
-        self._depart(departures, leaving)
-        cycle.happen(state, self._ledger)
+        for member_cycle in outcomes:
+            if member_cycle.outcome == "nominated":
+                self._victims_of[member_cycle.pod] = tuple(j for j, i in departures if i == member_cycle.pod)
+            elif (
+                member_cycle.outcome == "bound" and state.nominated.get(member_cycle.pod) == member_cycle.node
+            ):
+                self.outcome.nominations[member_cycle.pod] = (
+                    member_cycle.node,
+                    self._victims_of.get(member_cycle.pod, ()),
+                )
+        self._record_victims(departures, victims)
+        cycle.apply_to(state, self._pdb_tracker)
         freed: set[str] = set()  # members with the same failure free the same claim, once
-        for own in outcomes:
-            self._note(replace(own, deallocated="") if own.deallocated in freed else own)
-            freed.add(own.deallocated)
+        for member_cycle in outcomes:
+            self._record(
+                replace(member_cycle, deallocated="") if member_cycle.deallocated in freed else member_cycle
+            )
+            freed.add(member_cycle.deallocated)
 
-    def _depart(self, departures: Sequence[tuple[int, int]], leaving: dict[int, int]) -> None:
+    def _record_victims(self, departures: Sequence[tuple[int, int]], victims: dict[int, int]) -> None:
         """Record the victims and their preemptor; terminating pods are not marked again."""
-        self._ledger.count(j for j, _ in departures)
+        self._pdb_tracker.count(j for j, _ in departures)
         for j, i in departures:
-            if not self._state.terminating[j] and j not in leaving:
+            if not self._state.terminating[j] and j not in victims:
                 self.outcome.steps.append(Mark(j))
-            leaving.setdefault(j, i)
+            victims.setdefault(j, i)
 
-    def _note(self, cycle: Cycle) -> None:
+    def _record(self, cycle: Cycle) -> None:
         """Record the changes of a cycle."""
         if cycle.deallocated:
             self.outcome.steps.append(Deallocate(claim_keys(self._cluster).index(cycle.deallocated)))
@@ -182,23 +189,23 @@ class _Run:
         self.outcome.steps.append(Bind(i, node))
         self.outcome.node_of_new[i] = node
 
-    def _leave(self, leaving: dict[int, int]) -> None:
+    def _remove_victims(self, victims: dict[int, int]) -> None:
         """Let a pass's victims leave; they use their budgets, unless they were terminating in the input."""
         pods = self._cluster.pods
-        self._ledger.pay(j for j in leaving if not pods[j].terminating)
-        for j, preemptor in leaving.items():
+        self._pdb_tracker.pay(j for j in victims if not pods[j].terminating)
+        for j, preemptor in victims.items():
             self.outcome.victims.append((j, int(self._state.node_of[j]), preemptor))
             self.outcome.steps.append(Leave(j))
             self.outcome.node_of_new.pop(j, None)
             self.outcome.nominations.pop(j, None)
             self._state.remove(j)
-            self._gone.add(j)
+            self._evicted.add(j)
 
     def _settle_nominations(self) -> bool:
         """Bind nominated pods that still fit their node; return whether any lost its nomination."""
         lost = False
-        nominated = {i for i in self._waiting if i in self._state.nominated}
-        for unit in units(self._cluster, [i for i in self._waiting if i in nominated], first=False):
+        nominated = {i for i in self._pending if i in self._state.nominated}
+        for unit in units(self._cluster, [i for i in self._pending if i in nominated], first=False):
             if isinstance(unit, Group) and unit.cycle.binds_in_cycle:
                 continue
             together = [i for i in unit.pending if i in nominated] if isinstance(unit, Group) else [unit]
@@ -209,8 +216,8 @@ class _Run:
         """Whether the pods bound by nomination suffice: a single pod, a group, or every group of a tree."""
         if group is None:
             return bool(bound)
-        where = {i: int(self._state.node_of[i]) for i in group.members if self._state.node_of[i] >= 0}
-        return gaining_stand(group, where, bound)
+        member_nodes = {i: int(self._state.node_of[i]) for i in group.members if self._state.node_of[i] >= 0}
+        return gaining_groups_have_quorum(group, member_nodes, bound)
 
     def _fits_after_waiting(self, i: int, node: int) -> bool:
         """Whether a nominated pod passes once the pods that terminate on its node are gone.
@@ -248,5 +255,5 @@ class _Run:
             return waiting < len(pods)
         for i, node in bound:
             self._bound(i, node)
-            self.outcome.nominations[i] = (node, self._expected.get(i, ()))
+            self.outcome.nominations[i] = (node, self._victims_of.get(i, ()))
         return len(bound) + waiting < len(pods)

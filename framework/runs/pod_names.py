@@ -30,9 +30,9 @@ def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> st
     keys = {pod.key for pod in snapshot.pods}
     if name not in keys:  # a namespace may be called `pod`
         name = next((name.removeprefix(kind) for kind in _KINDS if name.startswith(kind)), name)
-    own, slash, _ = name.partition("/")
-    if slash and namespace not in (None, own):
-        raise KubestowError(f"--namespace {namespace}: the pod '{name}' is in namespace {own}")
+    named_namespace, slash, _ = name.partition("/")
+    if slash and namespace not in (None, named_namespace):
+        raise KubestowError(f"--namespace {namespace}: the pod '{name}' is in namespace {named_namespace}")
     if slash:
         return name
     same = [pod.key for pod in snapshot.pods if pod.name == name]

@@ -43,23 +43,23 @@ def over_quota(cluster: Cluster, state: State, pods: Iterable[int]) -> set[int]:
     """Return the pods that stay queued if each gang in turn takes the first flavor with enough quota."""
     if state.quotas is None:
         return set()
-    usage, admitted, refused = state.quotas.usage.copy(), set[int](), set[int]()
+    usage, admitted, rejected = state.quotas.usage.copy(), set[int](), set[int]()
     totals: dict[tuple[int, ...], list[Counter[str]]] = {}
     for i in pods:
-        if i in admitted or i in refused or not is_charged(cluster, i):
+        if i in admitted or i in rejected or not is_charged(cluster, i):
             continue
         minimum = starting_with(cluster, i)
-        if minimum[0] in refused:
-            refused.add(i)
+        if minimum[0] in rejected:
+            rejected.add(i)
             continue
         together = [i] if minimum[0] in admitted else list(dict.fromkeys([*minimum, i]))
         classes = tuple(cluster.pods[j].cls for j in together)
         if classes not in totals:
             totals[classes] = demands(cluster, together) or [Counter()]
         fitting = next((total for total in totals[classes] if not usage.exceeded(total.items())), None)
-        (refused if fitting is None else admitted).update(together)
+        (rejected if fitting is None else admitted).update(together)
         usage.charge((fitting or {}).items())
-    return refused
+    return rejected
 
 
 def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:

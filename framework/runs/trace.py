@@ -21,7 +21,7 @@ from ..rules.groups import Group, groups
 from ..rules.supported import require_supported
 from ..state.state import State
 from ..workload.cycle import schedule_group
-from ..workload.units import opening, units
+from ..workload.units import initial_state, units
 
 if TYPE_CHECKING:
     from ..cycle.filter_result import FilterResult
@@ -43,7 +43,7 @@ def trace(snapshot: Snapshot, watch: ProgressListener = unwatched) -> dict[str, 
 
 def trace_cluster(cluster: Cluster, watch: ProgressListener = unwatched) -> dict[str, Any]:
     """Return the contract's document for one pass over a cluster."""
-    state, pdb_tracker = opening(cluster), PdbTracker(cluster)
+    state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []
     of_groups: list[dict[str, Any]] = []
     for unit in units(cluster, cluster.pending):
@@ -90,7 +90,7 @@ def _members(
         if member.placement:
             document["placement"] = member.placement
         documents[own.pod] = document
-    for i, cleared in cycle.happen(state, pdb_tracker).items():
+    for i, cleared in cycle.apply_to(state, pdb_tracker).items():
         _clear(cluster, documents[i], cleared)
     return list(documents.values())
 

@@ -34,13 +34,13 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_concerned", "_kept", "_keys", "_members", "_n_nodes")
+    __slots__ = ("_cells", "_concerned", "_counters", "_keys", "_members", "_n_nodes")
 
     def __init__(self, unit_of: Ints, n_nodes: int) -> None:
         self._members = UnitMembers(unit_of)
         self._n_nodes = n_nodes
         self._cells = 0
-        self._kept: dict[_Key, tuple[Matcher, Ints]] = {}
+        self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
         self._keys: dict[int, tuple[_Key, ...]] = {}  # by count class, the counters that it matters to
         self._concerned: dict[tuple[int, bool], tuple[tuple[Ints, Sequence[int] | None, int], ...]] = {}
 
@@ -69,16 +69,16 @@ class Counters:
             Read-only, and valid until the state changes.
         """
         key = (matcher.number, terminating is not None, bins)
-        found = self._kept.get(key)
-        if found is None:
+        entry = self._counters.get(key)
+        if entry is None:
             if self._cells > _MAX_CELLS:
-                self._cells, self._kept, self._keys, self._concerned = 0, {}, {}, {}
-            found = self._kept[key] = (matcher, self._count(matcher, bins, node_of, terminating))
-            self._cells += len(found[1])
+                self._cells, self._counters, self._keys, self._concerned = 0, {}, {}, {}
+            entry = self._counters[key] = (matcher, self._count(matcher, bins, node_of, terminating))
+            self._cells += len(entry[1])
             for unit in matcher.by_unit:
                 self._keys[unit] = (*self._keys.get(unit, ()), key)
                 self._concerned.pop((unit, key[1]), None)
-        return found[1]
+        return entry[1]
 
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
@@ -104,22 +104,22 @@ class Counters:
         """
         concerned = self._concerned.get((unit, alive))
         if concerned is None:
-            kept = ((key[2], *self._kept[key]) for key in self._keys.get(unit, ()) if key[1] == alive)
+            entries = ((key[2], *self._counters[key]) for key in self._keys.get(unit, ()) if key[1] == alive)
             concerned = self._concerned[unit, alive] = tuple(
                 (counts, None if bins is None else bins.of, matcher.by_unit[unit])
-                for bins, matcher, counts in kept
+                for bins, matcher, counts in entries
             )
         for counts, place, weight in concerned:
             counts[n if place is None else place[n]] += by * weight
 
     def follow(self, unit_of: Ints) -> None:
-        """Know of more pods, which are nowhere yet."""
+        """Register additional pods, which are not on any node yet."""
         self._members = UnitMembers(unit_of)
 
     def copy(self) -> "Counters":
         """Return independent counters."""
         other = type(self)(self._members.unit_of, self._n_nodes)
         other._members, other._cells = self._members, self._cells  # noqa: SLF001
-        other._kept = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._kept.items()}  # noqa: SLF001
+        other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
         other._keys = dict(self._keys)  # noqa: SLF001
         return other

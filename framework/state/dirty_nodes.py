@@ -39,7 +39,7 @@ class DirtyNodes:
 
     @property
     def moment(self) -> Moment:
-        """Now."""
+        """The current position in the log."""
         if self._moment is None:
             self._moment = Moment(self._series, len(self._nodes))
         return self._moment

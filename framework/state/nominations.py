@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 
     from ..index.cluster import Cluster
 
-_MOST_PRIORITIES: Final = 8
+_MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Expected:
+class NominatedUsage:
     """The resources that some nominated pods would use on each node.
 
     Attributes
@@ -50,7 +50,7 @@ class Expected:
         self.count[n] += by
 
 
-class Beside(NamedTuple):
+class Nominees(NamedTuple):
     """The nominated pods that a pod must respect on a node, and the number of empty placeholders."""
 
     pods: list[int]
@@ -71,7 +71,15 @@ class Nominations:
     """
 
     __slots__ = (
-        "_at", "_expected", "_n_nodes", "_on", "_pods", "_priorities", "_usage", "dirty_nodes", "in_flight",
+        "_expected",
+        "_n_nodes",
+        "_node_array",
+        "_on",
+        "_pods",
+        "_priorities",
+        "_usage",
+        "dirty_nodes",
+        "in_flight",
         "node_of",
     )  # fmt: skip
 
@@ -81,9 +89,9 @@ class Nominations:
         self._n_nodes = cluster.n_nodes
         self.node_of: dict[int, int] = {}
         self._on: dict[int, tuple[int, ...]] = {}
-        self._at: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
+        self._node_array: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
         self._priorities = _pod_priorities(cluster)
-        self._expected: dict[int, Expected] = {}
+        self._expected: dict[int, NominatedUsage] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
 
@@ -97,7 +105,7 @@ class Nominations:
         """Nominate pod i to node n, and to no other."""
         self.withdraw(i)
         self.node_of[i] = n
-        self._at[i] = n
+        self._node_array[i] = n
         self._on[n] = (*self._on.get(n, ()), i)
         self._change(i, n, 1)
 
@@ -106,10 +114,10 @@ class Nominations:
         n = self.node_of.pop(i, None)
         if n is None:
             return False
-        self._at[i] = -1
-        left = tuple(j for j in self._on[n] if j != i)
-        if left:
-            self._on[n] = left
+        self._node_array[i] = -1
+        remaining = tuple(j for j in self._on[n] if j != i)
+        if remaining:
+            self._on[n] = remaining
         else:
             del self._on[n]
         self._change(i, n, -1)
@@ -117,70 +125,70 @@ class Nominations:
 
     def on(self, n: int) -> tuple[int, ...]:
         """Return the pods nominated to node n that are not in flight, in order of arrival."""
-        there = self._on.get(n, ())
-        return tuple(j for j in there if j not in self.in_flight) if self.in_flight else there
+        nominees = self._on.get(n, ())
+        return tuple(j for j in nominees if j not in self.in_flight) if self.in_flight else nominees
 
-    def beside(self, i: int, n: int) -> Beside:
+    def beside(self, i: int, n: int) -> Nominees:
         """Return the pods that pod i must allow for on node n: other nominees of no lower priority."""
         return self._beside(i, self._on.get(n, ()), self.in_flight)
 
-    def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Beside]:
+    def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
         """Return a frozen version of `beside`, for some nodes only."""
-        on, flying = {n: self._on[n] for n in nodes}, self.in_flight
-        return lambda n: self._beside(i, on.get(n, ()), flying)
+        on, in_flight = {n: self._on[n] for n in nodes}, self.in_flight
+        return lambda n: self._beside(i, on.get(n, ()), in_flight)
 
-    def _beside(self, i: int, there: Sequence[int], flying: frozenset[int]) -> Beside:
-        pods, least = self._pods, self._pods[i].priority
-        named = [j for j in there if j != i and pods[j].priority >= least and j not in flying]
-        empty = sum(j != i and j in flying for j in there) if flying and least <= 0 else 0
-        return Beside(named, empty)
+    def _beside(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
+        pods, min_priority = self._pods, self._pods[i].priority
+        named = [j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight]
+        empty = sum(j != i and j in in_flight for j in nominees) if in_flight and min_priority <= 0 else 0
+        return Nominees(named, empty)
 
     def all_beside(self, i: int) -> dict[int, list[int]]:
         """Return the pods of `beside` for every node that has any, in input order."""
-        return {n: found for n in sorted(self._on) if (found := self.beside(i, n).pods)}
+        return {n: pods for n in sorted(self._on) if (pods := self.beside(i, n).pods)}
 
     def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return which of some pods are among those of `beside`, and the node of each; int64[K] both."""
-        named = pods[self._at[pods] >= 0]
+        named = pods[self._node_array[pods] >= 0]
         named = named[(self._priorities[named] >= self._pods[i].priority) & (named != i)]
         if self.in_flight:
             named = named[~np.isin(named, list(self.in_flight))]
-        return named, self._at[named].astype(np.int64)
+        return named, self._node_array[named].astype(np.int64)
 
-    def expected(self, i: int) -> Expected:
+    def expected(self, i: int) -> NominatedUsage:
         """Return the current total usage of the pods of `beside`; read-only."""
-        least = self._pods[i].priority
-        found = self._expected.pop(least, None)
-        if found is None:
-            found = self._count(least)
-            if len(self._expected) >= _MOST_PRIORITIES:
+        min_priority = self._pods[i].priority
+        total = self._expected.pop(min_priority, None)
+        if total is None:
+            total = self._count(min_priority)
+            if len(self._expected) >= _MAX_PRIORITIES:
                 del self._expected[next(iter(self._expected))]
-        self._expected[least] = found
-        if i in self.node_of and self._priority(i) >= least:
-            found = Expected(found.usage.copy(), found.count.copy())
-            found.change(self.node_of[i], self._takes(i), -1)
-        return found
+        self._expected[min_priority] = total
+        if i in self.node_of and self._priority(i) >= min_priority:
+            total = NominatedUsage(total.usage.copy(), total.count.copy())
+            total.change(self.node_of[i], self._usage_of(i), -1)
+        return total
 
     def _priority(self, j: int) -> int:
         return 0 if j in self.in_flight else self._pods[j].priority
 
-    def _takes(self, j: int) -> "NDArray[Any]":
+    def _usage_of(self, j: int) -> "NDArray[Any]":
         usage: NDArray[Any] = self._usage[j]
         return np.zeros_like(usage) if j in self.in_flight else usage
 
-    def _count(self, least: int) -> Expected:
+    def _count(self, min_priority: int) -> NominatedUsage:
         usage = np.zeros((self._usage.shape[1], self._n_nodes), dtype=self._usage.dtype)
-        expected = Expected(usage, np.zeros(self._n_nodes, dtype=np.int64))
+        expected = NominatedUsage(usage, np.zeros(self._n_nodes, dtype=np.int64))
         for j, n in self.node_of.items():
-            if self._priority(j) >= least:
-                expected.change(n, self._takes(j), 1)
+            if self._priority(j) >= min_priority:
+                expected.change(n, self._usage_of(j), 1)
         return expected
 
     def _change(self, i: int, n: int, by: int) -> None:
         self.dirty_nodes.note(n)
-        for least, expected in self._expected.items():
-            if self._priority(i) >= least:
-                expected.change(n, self._takes(i), by)
+        for min_priority, expected in self._expected.items():
+            if self._priority(i) >= min_priority:
+                expected.change(n, self._usage_of(i), by)
 
     def copy(self) -> "Nominations":
         """Return an independent copy."""
@@ -189,7 +197,7 @@ class Nominations:
         other._priorities = self._priorities
         other.node_of = dict(self.node_of)
         other._on = dict(self._on)
-        other._at = self._at.copy()
+        other._node_array = self._node_array.copy()
         other._expected = {}  # most copies never need it
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()

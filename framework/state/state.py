@@ -334,7 +334,7 @@ class State:
         Returns
         -------
         int64[bins.size]
-            Of this moment, the caller's own.
+            A copy of the current counts.
         """
         terminating = self.terminating if alive else None
         return self._counters.get(matcher, bins, self.node_of, terminating)[:-1].copy()

@@ -48,18 +48,18 @@ class Attached(NamedTuple):
         return self.driver, self.handle
 
 
-class Brought(NamedTuple):
+class PodAttachments(NamedTuple):
     """The volumes that a pod needs attached; equal within its class.
 
     Attributes
     ----------
-    own : tuple of (str, str, int)
+    exclusive : tuple of (str, str, int)
         Driver, in-tree plugin and number of the volumes that are this pod's alone.
     shared : tuple of Attached
         Those that other pods use too, or that a VolumeAttachment names.
     """
 
-    own: tuple[tuple[str, str, int], ...]
+    exclusive: tuple[tuple[str, str, int], ...]
     shared: tuple[Attached, ...]
 
 
@@ -87,16 +87,16 @@ class Attachments:
         for n, node in enumerate(self._nodes):
             for driver in node.spec.drivers if node else ():
                 if driver.allocatable is not None and driver.allocatable.count is not None:
-                    everywhere = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                    self.limits.setdefault(driver.name, everywhere)[n] = driver.allocatable.count
+                    unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
+                    self.limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
         self.absent: dict[str, Bools] = {}
         if cluster.gates.enabled("VolumeLimitScaling"):
             for item in snapshot.csi_drivers:
                 if item.spec.prevent_pod_scheduling_if_missing or cluster.release.requires_csi_drivers:
-                    there = [node is not None and _has(node, item.name) for node in self._nodes]
-                    self.absent[item.name] = ~np.array(there, dtype=np.bool_)
-                    everywhere = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                    self.limits.setdefault(item.name, everywhere)
+                    installed = [node is not None and _has(node, item.name) for node in self._nodes]
+                    self.absent[item.name] = ~np.array(installed, dtype=np.bool_)
+                    unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
+                    self.limits.setdefault(item.name, unlimited)
         self.held: dict[str, dict[int, set[str]]] = {}
         for attachment in snapshot.volume_attachments:
             n = cluster.node_index.get(attachment.spec.node_name, -1)
@@ -105,7 +105,7 @@ class Attachments:
             attacher = attachment.spec.attacher
             if n >= 0 and attacher and source is not None:
                 self.held.setdefault(attacher, {}).setdefault(n, set()).add(source.volume_handle)
-        self._known = {
+        self._attached_identities = {
             (driver, handle)
             for driver, nodes in self.held.items()
             for handles in nodes.values()
@@ -120,8 +120,8 @@ class Attachments:
 
         Claims that do not exist, and those of ephemeral volumes that are another pod's, do not count.
         """
-        found = self._of_pod.get(i)
-        if found is None:
+        limited = self._of_pod.get(i)
+        if limited is None:
             volumes: dict[tuple[str, str], Attached] = {}
             info, uses = self._cluster.pods[i], uses_of(self._cluster).of(i)
             for use in uses.claims:
@@ -133,8 +133,8 @@ class Attachments:
             for inline in uses.inline:
                 attached = Attached(PLUGINS[inline.plugin].driver, inline.handle, inline.plugin)
                 volumes.setdefault(attached.identity, attached)
-            found = self._of_pod[i] = tuple(item for item in volumes.values() if item.driver in self.limits)
-        return found
+            limited = self._of_pod[i] = tuple(item for item in volumes.values() if item.driver in self.limits)
+        return limited
 
     @cached_property
     def exclusive_volumes(self) -> tuple[dict[str, Ints], Ints]:
@@ -146,9 +146,9 @@ class Attachments:
         exclusive = {driver: np.zeros(size, dtype=np.int64) for driver in self.limits}
         others: Ints = np.zeros(size, dtype=np.int64)
         for i in uses_of(self._cluster).pods:
-            brought = self.brought(i)
-            others[i] = len(brought.shared) + sum(bool(plugin) for _, plugin, _ in brought.own)
-            for driver, plugin, count in brought.own:
+            pod_volumes = self.of_pod(i)
+            others[i] = len(pod_volumes.shared) + sum(bool(plugin) for _, plugin, _ in pod_volumes.exclusive)
+            for driver, plugin, count in pod_volumes.exclusive:
                 exclusive[driver][i] += 0 if plugin else count
         return exclusive, others
 
@@ -165,7 +165,7 @@ class Attachments:
 
     def is_known(self, volume: Attached) -> bool:
         """Whether a VolumeAttachment on any node names a volume."""
-        return volume.identity in self._known
+        return volume.identity in self._attached_identities
 
     def counts_on(self, plugin: str, n: int) -> bool:
         """Whether volumes of an in-tree plugin, or of none, count on node n."""
@@ -175,31 +175,31 @@ class Attachments:
         """Return on which nodes volumes of an in-tree plugin, or of none, count; bool[N], shared."""
         mask = self._counts.get(plugin)
         if mask is None:
-            judged = [not plugin or counts_on(node, plugin) for node in self._nodes]
-            mask = self._counts[plugin] = np.array(judged, dtype=np.bool_)
+            counted = [not plugin or counts_on(node, plugin) for node in self._nodes]
+            mask = self._counts[plugin] = np.array(counted, dtype=np.bool_)
         return mask
 
-    def is_own(self, volume: Attached) -> bool:
+    def is_exclusive(self, volume: Attached) -> bool:
         """Whether only one pod uses a volume."""
         if self._holders is None:
             self._holders = Counter(v.identity for i in uses_of(self._cluster).pods for v in self.of(i))
-        return self._holders[volume.identity] <= 1 and volume.identity not in self._known
+        return self._holders[volume.identity] <= 1 and volume.identity not in self._attached_identities
 
-    def brought(self, i: int) -> Brought:
+    def of_pod(self, i: int) -> PodAttachments:
         """Return the volumes that pod i attaches."""
         volumes = self.of(i)
-        own = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_own(volume))
-        return Brought(
-            tuple((driver, plugin, count) for (driver, plugin), count in own.items()),
-            tuple(volume for volume in volumes if not self.is_own(volume)),
+        exclusive = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_exclusive(volume))
+        return PodAttachments(
+            tuple((driver, plugin, count) for (driver, plugin), count in exclusive.items()),
+            tuple(volume for volume in volumes if not self.is_exclusive(volume)),
         )
 
-    def lacking(self, brought: Brought, n: int) -> list[str]:
+    def missing_drivers(self, pod_volumes: PodAttachments, n: int) -> list[str]:
         """Return the drivers that a pod with these volumes must find on node n and does not, by name."""
-        plugins = {(driver, plugin) for driver, plugin, _ in brought.own}
-        plugins |= {(volume.driver, volume.plugin) for volume in brought.shared}
-        found = {d for d, p in plugins if d in self.absent and self.absent[d][n] and self.counts_on(p, n)}
-        return sorted(found)
+        plugins = {(driver, plugin) for driver, plugin, _ in pod_volumes.exclusive}
+        plugins |= {(volume.driver, volume.plugin) for volume in pod_volumes.shared}
+        missing = {d for d, p in plugins if d in self.absent and self.absent[d][n] and self.counts_on(p, n)}
+        return sorted(missing)
 
     def node(self, n: int) -> CSINode | None:
         """Return the drivers' limits and attachments on node n."""
@@ -223,14 +223,14 @@ class Attachments:
         return Attached(PLUGINS[plugin].driver, handle_of(volume.spec, volume.metadata.labels), plugin)
 
     def _of_class(self, claim: PersistentVolumeClaim) -> Attached:
-        found = self._storage.classes.get(self._storage.class_of(claim))
-        if found is None:
+        storage_class = self._storage.classes.get(self._storage.class_of(claim))
+        if storage_class is None:
             return Attached("", "")
         # No driver's handle begins so: a claim that gets bound meanwhile counts as another volume.
         handle = f"claim {claim.key}"
-        if found.provisioner in PLUGINS:
-            return Attached(PLUGINS[found.provisioner].driver, handle, found.provisioner)
-        return Attached(found.provisioner, handle)
+        if storage_class.provisioner in PLUGINS:
+            return Attached(PLUGINS[storage_class.provisioner].driver, handle, storage_class.provisioner)
+        return Attached(storage_class.provisioner, handle)
 
 
 def _has(node: CSINode, driver: str) -> bool:

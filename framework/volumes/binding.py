@@ -15,10 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..index.caches import Dependency, cached
-from .assumed import Assumed, Shelf
+from .assumed import AssumedBindings, FreeVolumes
 from .claims import ANY_NODE, MISSING, PodClaims, Unbound, claims_of
 from .provisioning import NO_SPACE, NOWHERE, provisioning
-from .unbound_volumes import offers_of
+from .unbound_volumes import unbound_volumes_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -35,17 +35,17 @@ ALL: Final = OUT_OF_REACH | NO_VOLUME | NO_SPACE | GONE
 class Bindings:
     """The claims that placing a pod binds to existing volumes, and those that it provisions."""
 
-    taken: tuple[tuple[str, int], ...] = ()
-    made: tuple[str, ...] = ()
+    bound: tuple[tuple[str, int], ...] = ()
+    provisioned: tuple[str, ...] = ()
 
 
 @dataclass(slots=True, eq=False)
-class Need:
-    """A pod's claims at one moment.
+class BindingRequest:
+    """The volumes that a pod's claims need, given the round's bindings so far.
 
     Attributes
     ----------
-    refused : uint8[N]
+    bound_verdicts : uint8[N]
         The bound claims' verdict on each node: 0, `OUT_OF_REACH` or `GONE`.
     pinned : tuple of Unbound
         Claims whose volume is being made for `node`.
@@ -53,15 +53,15 @@ class Need:
         `ANY_NODE` if nothing is being made.
     split : bool
         Whether volumes are being made for different nodes: no node will do.
-    open : tuple of (Unbound, Shelf)
+    open : tuple of (Unbound, FreeVolumes)
         Claims that look for a volume, the smallest first, with the free volumes that suit.
     """
 
-    refused: NDArray[np.uint8]
+    bound_verdicts: NDArray[np.uint8]
     pinned: tuple[Unbound, ...] = ()
     node: int = ANY_NODE
     split: bool = False
-    open: tuple[tuple[Unbound, Shelf], ...] = ()
+    open: tuple[tuple[Unbound, FreeVolumes], ...] = ()
 
 
 class Binder:
@@ -70,125 +70,130 @@ class Binder:
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
         self._claims = claims_of(cluster)
-        self._offers = offers_of(cluster)
+        self._volumes = unbound_volumes_of(cluster)
 
-    def need(self, claims: PodClaims, assumed: Assumed) -> Need:
+    def request_for(self, claims: PodClaims, assumed: AssumedBindings) -> BindingRequest:
         """Evaluate a pod's claims, given the round's bindings so far."""
-        taken: list[int] = []
+        assumed_volumes: list[int] = []
         pinned: list[Unbound] = []
-        looking: list[Unbound] = []
+        unmatched: list[Unbound] = []
         nodes: set[int] = set()
         for claim in claims.unbound:
             # The binding of a claim that only one pod uses does not affect the other pods of its class.
             volume = assumed.volume_of.get(claim.key) if claim.shared else None
             node = assumed.node_of.get(claim.key, claim.selected) if claim.shared else claim.selected
             if volume is not None:
-                taken.append(volume)
+                assumed_volumes.append(volume)
             elif node != ANY_NODE:
                 pinned.append(claim)
                 nodes.add(node)
             else:
-                looking.append(claim)
-        looking.sort(key=attrgetter("wish.size"))
-        need = Need(self._refused(claims.bound, taken), tuple(pinned))
-        need.open = tuple((claim, assumed.shelf(claim.wish)) for claim in looking)
+                unmatched.append(claim)
+        unmatched.sort(key=attrgetter("requirements.size"))
+        request = BindingRequest(self._bound_verdicts(claims.bound, assumed_volumes), tuple(pinned))
+        request.open = tuple((claim, assumed.free_volumes(claim.requirements)) for claim in unmatched)
         if nodes:
-            need.node = min(nodes)
-            need.split = len(nodes) > 1
-        return need
+            request.node = min(nodes)
+            request.split = len(nodes) > 1
+        return request
 
-    def judge(self, need: Need) -> NDArray[np.uint8]:
+    def verdicts(self, request: BindingRequest) -> NDArray[np.uint8]:
         """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
         n_nodes = self._cluster.n_nodes
         unbound: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
-        for wish in (*(claim.wish for claim in need.pinned), *(claim.wish for claim, _ in need.open)):
-            unbound = np.where(unbound == 0, provisioning(self._cluster, wish), unbound).astype(np.uint8)
-        offered = [self._offered(claim, shelf) for claim, shelf in need.open]
-        if need.node != ANY_NODE:
-            here = np.zeros(n_nodes, dtype=np.bool_)
-            if need.node >= 0 and not need.split:
-                here[need.node] = True
-                unbound[need.node] = self._bind(need, need.node)[0]
-            unbound[~here] = NO_VOLUME
-        elif len(offered) == 1:
-            unbound[offered[0]] = 0
-        elif offered:
-            for n in np.flatnonzero((unbound != 0) & np.logical_or.reduce(offered)).tolist():
-                unbound[n] = self._bind(need, n)[0]
-        return need.refused | unbound
+        for requirements in (
+            *(claim.requirements for claim in request.pinned),
+            *(claim.requirements for claim, _ in request.open),
+        ):
+            unbound = np.where(unbound == 0, provisioning(self._cluster, requirements), unbound).astype(
+                np.uint8
+            )
+        available = [self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.open]
+        if request.node != ANY_NODE:
+            selected = np.zeros(n_nodes, dtype=np.bool_)
+            if request.node >= 0 and not request.split:
+                selected[request.node] = True
+                unbound[request.node] = self._bind(request, request.node)[0]
+            unbound[~selected] = NO_VOLUME
+        elif len(available) == 1:
+            unbound[available[0]] = 0
+        elif available:
+            for n in np.flatnonzero((unbound != 0) & np.logical_or.reduce(available)).tolist():
+                unbound[n] = self._bind(request, n)[0]
+        return request.bound_verdicts | unbound
 
-    def judge_node(self, need: Need, n: int) -> int:
-        """Judge one node."""
-        return int(need.refused[n]) | self._unbound(need, n)[0]
+    def verdict(self, request: BindingRequest, n: int) -> int:
+        """Return one node's verdict."""
+        return int(request.bound_verdicts[n]) | self._unbound(request, n)[0]
 
-    def bindings(self, need: Need, n: int) -> Bindings:
+    def bindings(self, request: BindingRequest, n: int) -> Bindings:
         """Return the bindings made by placing the pod on node n; none if the node is infeasible."""
-        verdict, bindings = self._unbound(need, n)
+        verdict, bindings = self._unbound(request, n)
         return Bindings() if verdict else bindings
 
     def possible(self, claims: PodClaims) -> NDArray[np.bool_]:
         """Return which nodes can take a pod with these claims as long as every volume is free; bool[N]."""
-        mask: NDArray[np.bool_] = self._refused(claims.bound) == 0
+        mask: NDArray[np.bool_] = self._bound_verdicts(claims.bound) == 0
         for claim in claims.unbound:
-            made = provisioning(self._cluster, claim.wish) == 0
+            provisionable = provisioning(self._cluster, claim.requirements) == 0
             if claim.selected != ANY_NODE:
-                here = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
+                selected = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
                 if claim.selected >= 0:
-                    here[claim.selected] = True
-                mask = mask & made & here
+                    selected[claim.selected] = True
+                mask = mask & provisionable & selected
                 continue
-            shelf = Shelf(self._offers, claim.wish, {})
-            mask = mask & (made | self._offered(claim, shelf))
+            free_volumes = FreeVolumes(self._volumes, claim.requirements, {})
+            mask = mask & (provisionable | self._nodes_with_volume(claim, free_volumes))
         return mask
 
-    def _offered(self, claim: Unbound, shelf: Shelf) -> NDArray[np.bool_]:
+    def _nodes_with_volume(self, claim: Unbound, free_volumes: FreeVolumes) -> NDArray[np.bool_]:
         """Return which nodes have a volume for a claim by itself; bool[N]."""
         if claim.reserved is not None:
             return self._claims.storage.nodes_of(claim.reserved)
-        return shelf.reach > 0
+        return free_volumes.accessible_groups > 0
 
-    def _refused(self, bound: Sequence[int], taken: Sequence[int] = ()) -> NDArray[np.uint8]:
-        """Judge every node by bound claims, and those bound in the round: the first in the way counts."""
-        refused = np.zeros(self._cluster.n_nodes, dtype=np.uint8)
-        reaches = [None if v == MISSING else self._claims.reach(v) for v in bound]
-        for reach in (*reaches, *(self._claims.storage.nodes_of(v) for v in taken)):
-            fault = np.uint8(GONE) if reach is None else np.where(reach, 0, OUT_OF_REACH)
-            refused = np.where(refused == 0, fault, refused).astype(np.uint8)
-        return refused
+    def _bound_verdicts(self, bound: Sequence[int], assumed_volumes: Sequence[int] = ()) -> NDArray[np.uint8]:
+        """Filter every node by bound claims, and those bound in the round: the first in the way counts."""
+        verdicts = np.zeros(self._cluster.n_nodes, dtype=np.uint8)
+        masks = [None if v == MISSING else self._claims.accessible_nodes(v) for v in bound]
+        for accessible in (*masks, *(self._claims.storage.nodes_of(v) for v in assumed_volumes)):
+            failure = np.uint8(GONE) if accessible is None else np.where(accessible, 0, OUT_OF_REACH)
+            verdicts = np.where(verdicts == 0, failure, verdicts).astype(np.uint8)
+        return verdicts
 
-    def _unbound(self, need: Need, n: int) -> tuple[int, Bindings]:
-        if need.node != ANY_NODE and (need.node != n or need.split):
+    def _unbound(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
+        if request.node != ANY_NODE and (request.node != n or request.split):
             return NO_VOLUME, Bindings()
-        return self._bind(need, n)
+        return self._bind(request, n)
 
-    def _bind(self, need: Need, n: int) -> tuple[int, Bindings]:
+    def _bind(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
         """Serve the claims on a node for which the pinned ones are made."""
-        taken: list[tuple[str, int]] = []
-        to_make = list(need.pinned)
+        bound: list[tuple[str, int]] = []
+        to_provision = list(request.pinned)
         chosen: set[int] = set()
-        for claim, shelf in need.open:
-            v = self._choose(claim, shelf, chosen, n)
+        for claim, free_volumes in request.open:
+            v = self._choose(claim, free_volumes, chosen, n)
             if v is None:
-                to_make.append(claim)
+                to_provision.append(claim)
             else:
                 chosen.add(v)
-                taken.append((claim.key, v))
-        for claim in to_make:
-            fault = int(provisioning(self._cluster, claim.wish)[n])
-            if fault:
-                return fault, Bindings()
-        return 0, Bindings(tuple(taken), tuple(claim.key for claim in to_make))
+                bound.append((claim.key, v))
+        for claim in to_provision:
+            failure = int(provisioning(self._cluster, claim.requirements)[n])
+            if failure:
+                return failure, Bindings()
+        return 0, Bindings(tuple(bound), tuple(claim.key for claim in to_provision))
 
-    def _choose(self, claim: Unbound, shelf: Shelf, chosen: set[int], n: int) -> int | None:
+    def _choose(self, claim: Unbound, free_volumes: FreeVolumes, chosen: set[int], n: int) -> int | None:
         if claim.reserved is not None:
             v = claim.reserved
             return v if v not in chosen and self._claims.storage.nodes_of(v)[n] else None
-        if not shelf.reach[n]:
+        if not free_volumes.accessible_groups[n]:
             return None
-        rank = self._offers.rank
+        rank = self._volumes.rank
         best: int | None = None
-        for g in self._offers.groups_on(n):
-            free = next((v for v in shelf.groups.get(g, ()) if v not in chosen), None)
+        for g in self._volumes.groups_on(n):
+            free = next((v for v in free_volumes.groups.get(g, ()) if v not in chosen), None)
             if free is not None and (best is None or rank[free] < rank[best]):
                 best = free
         return best

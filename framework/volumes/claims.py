@@ -16,7 +16,7 @@ from .attachments import attachments_of
 from .migration import PLUGINS, announces, plugin_of, translated_affinity
 from .pod_volumes import ClaimUse, belongs_to, uses_of
 from .storage import is_bound, reachable, storage_of
-from .unbound_volumes import Wish, offers_of, wish_of
+from .unbound_volumes import VolumeRequirements, requirements_of, unbound_volumes_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -38,7 +38,7 @@ class Unbound:
     Attributes
     ----------
     key : str
-    wish : Wish
+    requirements : VolumeRequirements
     selected : int
         The node for which its volume is being made, `ANY_NODE` or `NO_NODE`.
     reserved : int or None
@@ -48,7 +48,7 @@ class Unbound:
     """
 
     key: str
-    wish: Wish
+    requirements: VolumeRequirements
     selected: int
     reserved: int | None
     shared: bool
@@ -60,14 +60,14 @@ class PodClaims:
 
     Attributes
     ----------
-    refusal : str
+    rejection_reason : str
         Why no node can take the pod; empty if there is no such reason.
     bound : tuple of int
         The volumes of bound claims, by number in `Storage.volumes`, or `MISSING`.
     unbound : tuple of Unbound
     """
 
-    refusal: str = ""
+    rejection_reason: str = ""
     bound: tuple[int, ...] = ()
     unbound: tuple[Unbound, ...] = ()
 
@@ -84,7 +84,7 @@ class Claims:
         self._cluster = cluster
         self.storage = storage_of(cluster)
         self._of_pod: dict[int, PodClaims | None] = {}
-        self._reach: dict[int, Bools] = {}
+        self._accessible: dict[int, Bools] = {}
 
     def of(self, i: int) -> PodClaims | None:
         """Return the claims of pod i, None if it uses none."""
@@ -93,12 +93,12 @@ class Claims:
             self._of_pod[i] = self._read(self._cluster.pods[i], uses) if uses else None
         return self._of_pod[i]
 
-    def reach(self, v: int) -> Bools:
+    def accessible_nodes(self, v: int) -> Bools:
         """Return from which nodes the volume of a bound claim is reached; bool[N], shared.
 
         On nodes that announce the migration of its in-tree plugin its affinity counts as translated.
         """
-        mask = self._reach.get(v)
+        mask = self._accessible.get(v)
         if mask is None:
             mask = self.storage.nodes_of(v)
             volume = self.storage.volumes[v]
@@ -108,11 +108,11 @@ class Claims:
                 moved = [announces(attachments.node(n), plugin) for n in range(self._cluster.n_nodes)]
                 if any(moved):
                     mask = np.where(moved, reachable(self._cluster, translated_affinity(volume)), mask)
-            self._reach[v] = mask
+            self._accessible[v] = mask
         return mask
 
     def _read(self, info: "PodInfo", uses: tuple[ClaimUse, ...]) -> PodClaims:
-        found: list[PersistentVolumeClaim] = []
+        claims: list[PersistentVolumeClaim] = []
         for use in uses:
             claim = self.storage.claims.get(use.key)
             if claim is None:
@@ -128,13 +128,13 @@ class Claims:
                 return PodClaims(f"{quoted} is being deleted")
             if use.ephemeral and not belongs_to(claim, info.pod):
                 return PodClaims(f"PVC {use.key} was not created for pod {info.key} (pod is not owner)")
-            found.append(claim)
-        return self._sort(found)
+            claims.append(claim)
+        return self._sort(claims)
 
-    def _sort(self, found: list[PersistentVolumeClaim]) -> PodClaims:
+    def _sort(self, claims: list[PersistentVolumeClaim]) -> PodClaims:
         bound: list[int] = []
         unbound: list[Unbound] = []
-        for claim in found:
+        for claim in claims:
             if is_bound(claim):
                 bound.append(self.storage.volume_number.get(claim.spec.volume_name or "", MISSING))
             elif claim.spec.volume_name or not self.storage.waits_for_consumer(claim):
@@ -144,15 +144,15 @@ class Claims:
         return PodClaims("", tuple(bound), tuple(unbound))
 
     def _unbound(self, claim: PersistentVolumeClaim) -> Unbound:
-        wish = wish_of(self.storage, claim)
+        requirements = requirements_of(self.storage, claim)
         selected = ANY_NODE
         if SELECTED_NODE in claim.metadata.annotations:
             selected = self._cluster.node_index.get(claim.metadata.annotations[SELECTED_NODE], NO_NODE)
         return Unbound(
             key=claim.key,
-            wish=wish,
+            requirements=requirements,
             selected=selected,
-            reserved=offers_of(self._cluster).reserved_for(claim, wish),
+            reserved=unbound_volumes_of(self._cluster).reserved_for(claim, requirements),
             shared=len(uses_of(self._cluster).users.get(claim.key, ())) > 1,
         )
 

@@ -44,10 +44,10 @@ def disks(volumes: Iterable[Volume]) -> tuple[Disk, ...]:
     return tuple(disk for volume in volumes for disk in _of(volume))
 
 
-def conflict(ours: Iterable[Disk], theirs: Iterable[Disk]) -> bool:
+def conflict(first: Iterable[Disk], second: Iterable[Disk]) -> bool:
     """Whether two pods cannot share a node because of a disk."""
-    others = tuple(theirs)
-    return any(mine.conflicts(other) for mine in ours for other in others)
+    others = tuple(second)
+    return any(disk.conflicts(other) for disk in first for other in others)
 
 
 def _of(volume: Volume) -> Iterator[Disk]:

@@ -64,7 +64,7 @@ PLUGINS: Final[dict[str, Migrated]] = {
 
 def plugin_of(source: InTreeSources) -> str:
     """Return the name of the in-tree plugin behind a volume, empty if no driver took over."""
-    found = (
+    sources = (
         (source.aws_elastic_block_store, "kubernetes.io/aws-ebs"),
         (source.gce_persistent_disk, "kubernetes.io/gce-pd"),
         (source.azure_disk, "kubernetes.io/azure-disk"),
@@ -73,7 +73,7 @@ def plugin_of(source: InTreeSources) -> str:
         (source.azure_file, "kubernetes.io/azure-file"),
         (source.vsphere_volume, "kubernetes.io/vsphere-volume"),
     )
-    return next((name for part, name in found if part is not None), "")
+    return next((name for part, name in sources if part is not None), "")
 
 
 def announces(node: CSINode | None, plugin: str) -> bool:
@@ -160,9 +160,11 @@ def _zone_label(terms: tuple[CompiledTerm, ...], labels: dict[str, str]) -> str:
 
 
 def _translated(term: CompiledTerm, renamed: dict[str, str], extra: tuple[Requirement, ...]) -> CompiledTerm:
-    own = (requirement(renamed.get(item.key, item.key), item.operator, item.values) for item in term.labels)
+    renamed_labels = (
+        requirement(renamed.get(item.key, item.key), item.operator, item.values) for item in term.labels
+    )
     return CompiledTerm(
-        labels=compile_requirements((*own, *extra)).requirements,
+        labels=compile_requirements((*renamed_labels, *extra)).requirements,
         fields=term.fields,
         unparsable=term.unparsable,
     )

@@ -54,7 +54,7 @@ class PodVolumes:
 NOTHING: Final = PodVolumes()
 
 
-class Uses:
+class VolumeUses:
     """The volumes of every pod that has any.
 
     Attributes
@@ -71,10 +71,10 @@ class Uses:
         for info in infos:
             if not info.pod.spec.volumes:
                 continue
-            found = volumes_of_pod(info.pod)
-            if found != NOTHING:
-                self.pods[info.index] = found
-                for key in dict.fromkeys(use.key for use in found.claims):
+            volumes = volumes_of_pod(info.pod)
+            if volumes != NOTHING:
+                self.pods[info.index] = volumes
+                for key in dict.fromkeys(use.key for use in volumes.claims):
                     self.users.setdefault(key, []).append(info.index)
 
     def of(self, i: int) -> PodVolumes:
@@ -100,9 +100,9 @@ def volume_counts(cluster: "Cluster") -> Ints:
 
 
 @cached(Dependency.PODS)
-def uses_of(cluster: "Cluster") -> Uses:
+def uses_of(cluster: "Cluster") -> VolumeUses:
     """Return the volumes that each pod of a cluster uses."""
-    return Uses(cluster.pods)
+    return VolumeUses(cluster.pods)
 
 
 def volumes_of_pod(pod: Pod) -> PodVolumes:

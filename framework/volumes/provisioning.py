@@ -23,7 +23,7 @@ from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.node_selection import requirement_mask, selector_mask
 from .storage import NO_PROVISIONER, Storage, storage_of
-from .unbound_volumes import Wish
+from .unbound_volumes import VolumeRequirements
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -35,7 +35,7 @@ NO_SPACE: Final = 4
 
 
 @cached(Dependency.STRUCTURE)
-def provisioning(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
+def provisioning(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
     """Return on which nodes a volume can be provisioned for a claim.
 
     Returns
@@ -43,22 +43,22 @@ def provisioning(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
     uint8[N], shared
         0 if it can, else `NOWHERE` or `NO_SPACE`.
     """
-    return _judge(cluster, wish)
+    return _judge(cluster, requirements)
 
 
-def _judge(cluster: "Cluster", wish: Wish) -> NDArray[np.uint8]:
+def _judge(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
     storage = storage_of(cluster)
-    found = storage.classes.get(wish.storage_class)
-    if found is None or found.provisioner in ("", NO_PROVISIONER):
+    storage_class = storage.classes.get(requirements.storage_class)
+    if storage_class is None or storage_class.provisioner in ("", NO_PROVISIONER):
         return np.full(cluster.n_nodes, NOWHERE, dtype=np.uint8)
-    allowed = _allowed(cluster, found)
-    enough = _enough(cluster, storage, found, wish)
+    allowed = _allowed(cluster, storage_class)
+    enough = _enough(cluster, storage, storage_class, requirements)
     return np.where(allowed, np.where(enough, 0, NO_SPACE), NOWHERE).astype(np.uint8)
 
 
-def _allowed(cluster: "Cluster", found: StorageClass) -> Bools:
+def _allowed(cluster: "Cluster", storage_class: StorageClass) -> Bools:
     """Return the nodes that match any term of the class's allowed topologies; all if it has none."""
-    if not found.allowed_topologies:
+    if not storage_class.allowed_topologies:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     terms = tuple(
         CompiledTerm(
@@ -66,33 +66,37 @@ def _allowed(cluster: "Cluster", found: StorageClass) -> Bools:
                 tuple(requirement(item.key, "In", item.values) for item in term.match_label_expressions)
             ).requirements
         )
-        for term in found.allowed_topologies
+        for term in storage_class.allowed_topologies
     )
     return selector_mask(cluster, CompiledNodeSelector(terms))
 
 
-def _enough(cluster: "Cluster", storage: Storage, found: StorageClass, wish: Wish) -> Bools:
+def _enough(
+    cluster: "Cluster", storage: Storage, storage_class: StorageClass, requirements: VolumeRequirements
+) -> Bools:
     """Return which nodes have access to enough free storage, if the driver reports it."""
-    if not wish.sized or not storage.drivers.get(found.provisioner, False):
+    if not requirements.sized or not storage.drivers.get(storage_class.provisioner, False):
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    mask[list(reported_capacity(cluster, wish))] = True
+    mask[list(reported_capacity(cluster, requirements))] = True
     return mask
 
 
 @cached(Dependency.STRUCTURE)
-def reported_capacity(cluster: "Cluster", wish: Wish) -> dict[int, int]:
+def reported_capacity(cluster: "Cluster", requirements: VolumeRequirements) -> dict[int, int]:
     """Return, by node, the bytes of the first CSIStorageCapacity that is large enough for a claim."""
-    storage, size = storage_of(cluster), unit_ceil(wish.size)
-    found: dict[int, int] = {}
-    if not wish.sized or not storage.drivers.get(storage.classes[wish.storage_class].provisioner):
-        return found
-    for item in reversed(storage.capacities.get(wish.storage_class, [])):
+    storage, size = storage_of(cluster), unit_ceil(requirements.size)
+    by_node: dict[int, int] = {}
+    if not requirements.sized or not storage.drivers.get(
+        storage.classes[requirements.storage_class].provisioner
+    ):
+        return by_node
+    for item in reversed(storage.capacities.get(requirements.storage_class, [])):
         limit = item.capacity if item.maximum_volume_size is None else item.maximum_volume_size
         if limit is not None and unit_ceil(limit) >= size and item.node_topology is not None:
             nodes = np.flatnonzero(_selected(cluster, item.node_topology.compiled)).tolist()
-            found |= dict.fromkeys(nodes, unit_ceil(item.capacity or limit))
-    return found
+            by_node |= dict.fromkeys(nodes, unit_ceil(item.capacity or limit))
+    return by_node
 
 
 def _selected(cluster: "Cluster", selector: CompiledSelector) -> Bools:

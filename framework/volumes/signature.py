@@ -15,7 +15,7 @@ from .claims import claims_of
 from .migration import plugin_of
 from .pod_volumes import ClaimUse, uses_of
 from .storage import is_bound, storage_of
-from .unbound_volumes import offers_of, wish_of
+from .unbound_volumes import requirements_of, unbound_volumes_of
 from .zones import zones_of
 
 if TYPE_CHECKING:
@@ -30,23 +30,23 @@ class VolumeSignatures:
         self._storage = storage_of(cluster)
         self._claims = claims_of(cluster)
         self._attachments = attachments_of(cluster)
-        self._offers = offers_of(cluster)
+        self._offers = unbound_volumes_of(cluster)
 
     def of(self, i: int) -> Hashable:
         """Return the key of pod i's volumes."""
         uses = self._uses.pods.get(i)
         if uses is None:
             return ()
-        own = self._attachments.brought(i).own
-        return tuple(self._claim(i, use) for use in uses.claims), own, uses.disks, uses.inline
+        exclusive = self._attachments.of_pod(i).exclusive
+        return tuple(self._claim(i, use) for use in uses.claims), exclusive, uses.disks, uses.inline
 
     def _claim(self, i: int, use: ClaimUse) -> Hashable:
         claim = self._storage.claims.get(use.key)
         claims = self._claims.of(i)
-        if claim is None or claims is None or claims.refusal or not self._is_own(use, claim):
+        if claim is None or claims is None or claims.rejection_reason or not self._is_own(use, claim):
             return use
         attached = self._attachments.of_claim(claim)
-        if attached is not None and not self._attachments.is_own(attached):
+        if attached is not None and not self._attachments.is_exclusive(attached):
             return use
         driver = None if attached is None else (attached.driver, attached.plugin)
         if is_bound(claim):
@@ -55,9 +55,9 @@ class VolumeSignatures:
                 return use
             volume = self._storage.volumes[v]
             affinity = volume.spec.node_affinity
-            reach = affinity.required.compiled if affinity and affinity.required else None
-            return "bound", use.ephemeral, reach, plugin_of(volume.spec), zones_of(volume), driver
-        return "unbound", use.ephemeral, wish_of(self._storage, claim), driver
+            node_selector = affinity.required.compiled if affinity and affinity.required else None
+            return "bound", use.ephemeral, node_selector, plugin_of(volume.spec), zones_of(volume), driver
+        return "unbound", use.ephemeral, requirements_of(self._storage, claim), driver
 
     def _is_own(self, use: ClaimUse, claim: PersistentVolumeClaim) -> bool:
         """Whether a claim belongs to one pod alone, and nothing else refers to its name."""

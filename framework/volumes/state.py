@@ -6,7 +6,7 @@ Only pods with claims, disks or in-tree volumes are followed; a cluster without 
 from collections.abc import Hashable
 from typing import TYPE_CHECKING
 
-from .assumed import Assumed
+from .assumed import AssumedBindings
 from .attachments import Attached, attachments_of
 from .binding import Bindings, binder_of
 from .claims import claims_of
@@ -30,10 +30,10 @@ class VolumeState:
         Driver and handle of an attached volume to node to how many pods there use it.
     counts : dict
         Driver to int64[N]: how many volumes are attached, for pods or by a VolumeAttachment.
-    assumed : Assumed
+    assumed : AssumedBindings
     """
 
-    __slots__ = ("_cluster", "_did", "assumed", "attached", "counts", "disks", "users")
+    __slots__ = ("_bindings_of", "_cluster", "assumed", "attached", "counts", "disks", "users")
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
@@ -44,8 +44,8 @@ class VolumeState:
         self.counts: dict[str, Ints] = {
             driver: attachments.already_held(driver) for driver in attachments.limits
         }
-        self.assumed = Assumed(cluster)
-        self._did: dict[int, Bindings] = {}
+        self.assumed = AssumedBindings(cluster)
+        self._bindings_of: dict[int, Bindings] = {}
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "VolumeState | None":
@@ -71,7 +71,7 @@ class VolumeState:
         uses = uses_of(self._cluster).pods.get(i)
         if uses is None:
             return
-        self._did.pop(i, None)
+        self._bindings_of.pop(i, None)
         for key in {use.key for use in uses.named_claims}:
             self.users[key] -= 1
         if uses.disks:
@@ -81,19 +81,19 @@ class VolumeState:
 
     def take_back(self, i: int, n: int) -> None:
         """Undo the placement of pod i on node n, including its bindings."""
-        did = self._did.get(i)
+        applied = self._bindings_of.get(i)
         self.remove(i, n)
-        if did is not None:
-            for key, v in did.taken:
-                self.assumed.give_back(key, v)
-            for key in did.made:
+        if applied is not None:
+            for key, v in applied.bound:
+                self.assumed.release(key, v)
+            for key in applied.provisioned:
                 del self.assumed.node_of[key]
 
     def bindings(self) -> Hashable:
         """Return the round's bindings so far that can affect later pods."""
         assumed = self.assumed
         return (
-            frozenset(assumed.taken),
+            frozenset(assumed.claim_of),
             frozenset(item for item in assumed.volume_of.items() if self._is_shared(item[0])),
             frozenset(item for item in assumed.node_of.items() if self._is_shared(item[0])),
         )
@@ -106,7 +106,7 @@ class VolumeState:
         other.attached = {key: dict(nodes) for key, nodes in self.attached.items()}
         other.counts = {driver: counts.copy() for driver, counts in self.counts.items()}
         other.assumed = self.assumed.copy()
-        other._did = dict(self._did)  # noqa: SLF001 (another of this class)
+        other._bindings_of = dict(self._bindings_of)  # noqa: SLF001 (another of this class)
         return other
 
     def extended(self, cluster: "Cluster") -> "VolumeState":
@@ -129,17 +129,18 @@ class VolumeState:
 
     def _reserve(self, i: int, n: int) -> None:
         claims = claims_of(self._cluster).of(i)
-        if claims is None or claims.refusal or not claims.unbound:
+        if claims is None or claims.rejection_reason or not claims.unbound:
             return
         binder, assumed = binder_of(self._cluster), self.assumed
-        found = binder.bindings(binder.need(claims, assumed), n)
-        did = Bindings(
-            found.taken, tuple(key for key in dict.fromkeys(found.made) if key not in assumed.node_of)
+        bindings = binder.bindings(binder.request_for(claims, assumed), n)
+        applied = Bindings(
+            bindings.bound,
+            tuple(key for key in dict.fromkeys(bindings.provisioned) if key not in assumed.node_of),
         )
-        for key, v in did.taken:
+        for key, v in applied.bound:
             assumed.take(key, v)
-        assumed.node_of.update(dict.fromkeys(did.made, n))
-        self._did[i] = did
+        assumed.node_of.update(dict.fromkeys(applied.provisioned, n))
+        self._bindings_of[i] = applied
 
     def _attach(self, volume: Attached, n: int) -> None:
         attachments = attachments_of(self._cluster)

@@ -80,8 +80,8 @@ class Storage:
 
     def waits_for_consumer(self, claim: PersistentVolumeClaim) -> bool:
         """Whether the scheduler is to bind a claim, once a pod needs it (WaitForFirstConsumer)."""
-        found = self.classes.get(self.class_of(claim))
-        return found is not None and found.volume_binding_mode == "WaitForFirstConsumer"
+        storage_class = self.classes.get(self.class_of(claim))
+        return storage_class is not None and storage_class.volume_binding_mode == "WaitForFirstConsumer"
 
     def nodes_of(self, v: int) -> Bools:
         """Return from which nodes volume number v is reached; bool[N], shared between equal affinities."""

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 Groups = Mapping[int, tuple[int, ...]]
-"""The volumes of each group that match a `Wish`, in order of preference."""
+"""The volumes of each group that match some requirements, in order of preference."""
 
 
-class Wish(NamedTuple):
+class VolumeRequirements(NamedTuple):
     """The requirements of an unbound claim that determine matching and provisioning."""
 
     storage_class: str
@@ -36,7 +36,7 @@ class Wish(NamedTuple):
     attributes: str
     selector: CompiledSelector | None
 
-    def takes(self, volume: PersistentVolume) -> bool:
+    def accepts_reserved(self, volume: PersistentVolume) -> bool:
         """Whether a volume reserved for the claim will do: large enough, of the same class and mode."""
         spec = volume.spec
         return (
@@ -47,19 +47,19 @@ class Wish(NamedTuple):
             and volume.metadata.deletion_timestamp is None
         )
 
-    def suits(self, volume: PersistentVolume) -> bool:
+    def accepts(self, volume: PersistentVolume) -> bool:
         """Whether a volume that is not reserved will do."""
         return (
-            self.takes(volume)
+            self.accepts_reserved(volume)
             and self.access_modes <= set(volume.spec.access_modes)
             and (self.selector is None or self.selector.matches(volume.metadata.labels))
         )
 
 
-def wish_of(storage: Storage, claim: PersistentVolumeClaim) -> Wish:
+def requirements_of(storage: Storage, claim: PersistentVolumeClaim) -> VolumeRequirements:
     """Return a claim's requirements."""
     spec = claim.spec
-    return Wish(
+    return VolumeRequirements(
         storage_class=storage.class_of(claim),
         size=requested(claim),
         sized="storage" in spec.resources.requests,
@@ -70,7 +70,7 @@ def wish_of(storage: Storage, claim: PersistentVolumeClaim) -> Wish:
     )
 
 
-class Offers:
+class UnboundVolumes:
     """The volumes of a cluster that are bound to no claim.
 
     Attributes
@@ -89,7 +89,7 @@ class Offers:
         self.masks: list[Bools] = []
         self.reserved: dict[str, list[int]] = {}
         self._free: dict[str, list[tuple[int, int]]] = {}
-        self._groups: dict[Wish, Groups] = {}
+        self._groups: dict[VolumeRequirements, Groups] = {}
         self._on: list[list[int]] | None = None
         numbers: dict[Hashable, int] = {}
         order = sorted(
@@ -110,18 +110,22 @@ class Offers:
                     self.masks.append(self._storage.nodes_of(v))
                 self._free.setdefault(class_of_volume(volume), []).append((v, group))
 
-    def groups(self, wish: Wish) -> Groups:
-        """Return the volumes that match a `Wish`, by group, smallest first."""
-        found = self._groups.get(wish)
-        if found is None:
+    def groups(self, requirements: VolumeRequirements) -> Groups:
+        """Return the volumes that match some requirements, by group, smallest first."""
+        by_group = self._groups.get(requirements)
+        if by_group is None:
             volumes = self._storage.volumes
-            suiting = [(v, g) for v, g in self._free.get(wish.storage_class, ()) if wish.suits(volumes[v])]
-            suiting.sort(key=lambda item: self.rank[item[0]])
+            matching = [
+                (v, g)
+                for v, g in self._free.get(requirements.storage_class, ())
+                if requirements.accepts(volumes[v])
+            ]
+            matching.sort(key=lambda item: self.rank[item[0]])
             groups: dict[int, list[int]] = {}
-            for v, g in suiting:
+            for v, g in matching:
                 groups.setdefault(g, []).append(v)
-            found = self._groups[wish] = {g: tuple(members) for g, members in groups.items()}
-        return found
+            by_group = self._groups[requirements] = {g: tuple(members) for g, members in groups.items()}
+        return by_group
 
     def groups_on(self, n: int) -> list[int]:
         """Return the groups that node n reaches."""
@@ -132,18 +136,20 @@ class Offers:
                     self._on[node].append(g)
         return self._on[n]
 
-    def reserved_for(self, claim: PersistentVolumeClaim, wish: Wish) -> int | None:
+    def reserved_for(self, claim: PersistentVolumeClaim, requirements: VolumeRequirements) -> int | None:
         """Return the volume that is reserved for a claim and will do; None if there is none."""
         volumes = self._storage.volumes
         for v in self.reserved.get(claim.key, ()):
             reference = volumes[v].spec.claim_ref
             uid = reference.uid if reference else ""
-            if (not uid or uid == claim.metadata.uid or not claim.metadata.uid) and wish.takes(volumes[v]):
+            if (
+                not uid or uid == claim.metadata.uid or not claim.metadata.uid
+            ) and requirements.accepts_reserved(volumes[v]):
                 return v
         return None
 
 
 @cached(Dependency.STRUCTURE)
-def offers_of(cluster: "Cluster") -> Offers:
+def unbound_volumes_of(cluster: "Cluster") -> UnboundVolumes:
     """Return the unbound volumes of a cluster."""
-    return Offers(cluster)
+    return UnboundVolumes(cluster)

@@ -7,7 +7,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.quantity import unit_ceil
-from .binding import Need, binder_of
+from .binding import BindingRequest, binder_of
 from .provisioning import reported_capacity
 from .storage import storage_of
 
@@ -15,20 +15,22 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def utilizations(cluster: "Cluster", need: Need, n: int) -> list[int]:
+def utilizations(cluster: "Cluster", request: BindingRequest, n: int) -> list[int]:
     """Return a percentage per storage class: of the volumes to bind if any, else of the reported capacity."""
-    bindings = binder_of(cluster).bindings(need, n)
-    wishes = {claim.key: claim.wish for claim in (*need.pinned, *(claim for claim, _ in need.open))}
+    bindings = binder_of(cluster).bindings(request, n)
+    requirements_by_claim = {
+        claim.key: claim.requirements for claim in (*request.pinned, *(claim for claim, _ in request.open))
+    }
     requested, capacity = Counter[str](), Counter[str]()
-    for key, v in bindings.taken:
-        wish = wishes[key]
-        requested[wish.storage_class] += unit_ceil(wish.size)
-        capacity[wish.storage_class] += unit_ceil(
-            storage_of(cluster).volumes[v].spec.capacity.get("storage", wish.size)
+    for key, v in bindings.bound:
+        requirements = requirements_by_claim[key]
+        requested[requirements.storage_class] += unit_ceil(requirements.size)
+        capacity[requirements.storage_class] += unit_ceil(
+            storage_of(cluster).volumes[v].spec.capacity.get("storage", requirements.size)
         )
-    for key in () if bindings.taken else bindings.made:
-        wish = wishes[key]
-        if (free := reported_capacity(cluster, wish).get(n)) is not None:
-            requested[wish.storage_class] += unit_ceil(wish.size)
-            capacity[wish.storage_class] = free
+    for key in () if bindings.bound else bindings.provisioned:
+        requirements = requirements_by_claim[key]
+        if (free := reported_capacity(cluster, requirements).get(n)) is not None:
+            requested[requirements.storage_class] += unit_ceil(requirements.size)
+            capacity[requirements.storage_class] = free
     return [min(100, 100 * requested[name] // size) if size else 100 for name, size in capacity.items()]

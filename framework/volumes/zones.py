@@ -17,9 +17,9 @@ Zones = tuple[str, frozenset[str]]
 
 def zones_of(volume: PersistentVolume) -> tuple[Zones, ...]:
     """Return a volume's zone and region labels with the values of each; malformed labels are skipped."""
-    found: list[Zones] = []
+    zones: list[Zones] = []
     for key in LABELS:
         places = [place.strip() for place in volume.metadata.labels.get(key, "").split(SEVERAL)]
         if all(places):
-            found.append((key, frozenset(places)))
-    return tuple(found)
+            zones.append((key, frozenset(places)))
+    return tuple(zones)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Attempt:
+class PlacementAttempt:
     """The outcome of a group in a placement.
 
     Attributes
@@ -28,7 +28,7 @@ class Attempt:
     placement : Placement
     cycles : tuple of Cycle
         The members that were tried, in order.
-    refusal : str
+    rejection_reason : str
         Why the placement is not feasible; empty if it is.
     error : bool
         Whether a member's cycle ended in an error, which ends the group's cycle.
@@ -36,7 +36,7 @@ class Attempt:
 
     placement: Placement
     cycles: tuple[Cycle, ...]
-    refusal: str
+    rejection_reason: str
     error: bool = False
 
     @property
@@ -59,11 +59,11 @@ def walk(
     """
     cluster = variant.cluster
     scheduled, remaining = len(info.scheduled), len(info.pods)
-    hopeless: dict[int, tuple[int, Cycle]] = {}
+    failures: dict[int, tuple[int, Cycle]] = {}
     for i in info.pods:
         if scheduled + remaining < variant.needed(info):
             return
-        cycle = _tried(cluster, state, i, hopeless) or find_node(
+        cycle = _repeated_failure(cluster, state, i, failures) or find_node(
             framework_for(cluster, i), state, i, placement.nodes
         )
         yield cycle
@@ -74,14 +74,14 @@ def walk(
             apply(state, cycle, pdb_tracker)
             scheduled += 1
         elif i not in state.nominated:
-            hopeless[cluster.pods[i].cls] = state.version, cycle
+            failures[cluster.pods[i].cls] = state.version, cycle
 
 
-def _tried(
-    cluster: "Cluster", state: "State", i: int, hopeless: dict[int, tuple[int, Cycle]]
+def _repeated_failure(
+    cluster: "Cluster", state: "State", i: int, failures: dict[int, tuple[int, Cycle]]
 ) -> Cycle | None:
     """Return the cycle of a pod like this one that has just failed, if nothing has changed since."""
-    version, cycle = hopeless.get(cluster.pods[i].cls, (0, None))
+    version, cycle = failures.get(cluster.pods[i].cls, (0, None))
     if cycle is None or version != state.version or i in state.nominated:
         return None
     return replace(cycle, pod=i)
@@ -93,21 +93,21 @@ def attempt(
     info: PodGroupInfo,
     placement: Placement,
     pdb_tracker: "PdbTracker",
-) -> Attempt:
+) -> PlacementAttempt:
     """Try a group in a placement; the state is left as it was."""
     trial = state.copy()
-    refused = assume(variant, trial, info, placement)
-    if refused:
-        return Attempt(placement, (), refused)
+    rejection = assume(variant, trial, info, placement)
+    if rejection:
+        return PlacementAttempt(placement, (), rejection)
     cycles = _with_devices(walk(variant, trial, info, placement, pdb_tracker), placement)
     for plugin in reversed(variant.states):
         plugin.revert_placement(trial, info, placement)
     if cycles and cycles[-1].error:
         text = f"failed to schedule other pod from a pod group: {cycles[-1].error}"
-        return Attempt(placement, cycles, text, error=True)
+        return PlacementAttempt(placement, cycles, text, error=True)
     placed = sum(cycle.outcome == "bound" for cycle in cycles)
-    refusal = variant.progress(info, len(info.scheduled) + placed, len(info.pods) - len(cycles))
-    return Attempt(placement, cycles, refusal)
+    rejection_reason = variant.progress(info, len(info.scheduled) + placed, len(info.pods) - len(cycles))
+    return PlacementAttempt(placement, cycles, rejection_reason)
 
 
 def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle, ...]:

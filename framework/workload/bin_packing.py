@@ -30,9 +30,11 @@ class PlacementBinPacking(PlacementScorer):
         for r in range(len(cluster.resources)):
             if not any(cluster.pods[i].request[r] for i in info.pods):
                 continue
-            offered = int(cluster.allocatable[r, nodes].sum())
-            taken = int(state.requested[r, nodes].sum()) + sum(cluster.pods[i].request[r] for i in assignment)
-            shares.append(100 * min(1.0, taken / offered) if offered > 0 else 0.0)
+            allocatable = int(cluster.allocatable[r, nodes].sum())
+            requested = int(state.requested[r, nodes].sum()) + sum(
+                cluster.pods[i].request[r] for i in assignment
+            )
+            shares.append(100 * min(1.0, requested / allocatable) if allocatable > 0 else 0.0)
         return sum(shares) / len(shares) if shares else 0.0
 
     def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:

@@ -17,7 +17,7 @@ from ..cycle.cycle import Cycle, apply
 from ..definitions.status import Code, Status
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .attempt import Attempt, attempt
+from .attempt import PlacementAttempt, attempt
 from .feasible import infeasible
 from .placement import Placement, PodGroupInfo, info_of
 from .placement_cycle import feasible_attempts, generate
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Trial:
+class SubtreeOutcome:
     """The outcome of one node of a tree.
 
     Attributes
@@ -39,9 +39,9 @@ class Trial:
         The one chosen; the first one if none is feasible, None if there is none.
     cycles : tuple of Cycle
         Of a PodGroup: the members that were tried in that placement, in order.
-    children : tuple of Trial
+    children : tuple of SubtreeOutcome
         Of a CompositePodGroup: the children that were tried in that placement, in order.
-    refusal : str
+    rejection_reason : str
         Why the node is not feasible; empty if it is.
     error : bool
         Whether a member's cycle ended in an error, which ends the cycle of the tree.
@@ -52,22 +52,22 @@ class Trial:
     info: PodGroupInfo
     placement: Placement | None
     cycles: tuple[Cycle, ...] = ()
-    children: tuple["Trial", ...] = ()
-    refusal: str = ""
+    children: tuple["SubtreeOutcome", ...] = ()
+    rejection_reason: str = ""
     error: bool = False
     hopeless: bool = False
 
-    def kept(self) -> Iterator[Cycle]:
+    def accepted_cycles(self) -> Iterator[Cycle]:
         """Yield the cycles of PodGroups that are feasible with all that is above them, up to this node."""
-        if not self.refusal:
+        if not self.rejection_reason:
             yield from self.cycles
             for child in self.children:
-                yield from child.kept()
+                yield from child.accepted_cycles()
 
     @property
     def assignment(self) -> dict[int, int]:
         """The members that the node takes, with their nodes."""
-        return {cycle.pod: cycle.node for cycle in self.kept() if cycle.outcome == "bound"}
+        return {cycle.pod: cycle.node for cycle in self.accepted_cycles() if cycle.outcome == "bound"}
 
 
 class TreeWalk:
@@ -79,107 +79,124 @@ class TreeWalk:
         Of the profile of the tree's pods.
     pdb_tracker : PdbTracker
         The budgets at this moment.
-    gone : collection of int
+    evicted : collection of int
         Members that were placed and evicted.
     """
 
     def __init__(
-        self, variant: WorkloadCycleVariant, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
+        self, variant: WorkloadCycleVariant, pdb_tracker: "PdbTracker", evicted: Collection[int] = ()
     ) -> None:
         self._variant = variant
-        self._ledger = pdb_tracker
-        self._gone = gone
+        self._pdb_tracker = pdb_tracker
+        self._evicted = evicted
 
-    def attempt(self, state: "State", group: Group, within: Placement) -> Trial:
+    def attempt(self, state: "State", group: Group, within: Placement) -> SubtreeOutcome:
         """Try a node within the placement that its parent is tried in."""
-        info = info_of(self._variant.cluster, state, group, self._gone)
+        info = info_of(self._variant.cluster, state, group, self._evicted)
         if not isinstance(group, Composite) and not info.pods:
-            refusal = infeasible(self._variant.needed(info), len(info.scheduled), 0)
-            return Trial(info, None, refusal=refusal, hopeless=bool(refusal))
+            rejection_reason = infeasible(self._variant.needed(info), len(info.scheduled), 0)
+            return SubtreeOutcome(
+                info, None, rejection_reason=rejection_reason, hopeless=bool(rejection_reason)
+            )
         placements = generate(self._variant, state, info, within)
         if isinstance(placements, Status):
-            return Trial(info, None, refusal=placements.message, error=placements.code is Code.ERROR)
+            return SubtreeOutcome(
+                info, None, rejection_reason=placements.message, error=placements.code is Code.ERROR
+            )
         if isinstance(group, Composite):
             return self._composite(state, group, info, placements)
         return self._pod_group(state, info, placements)
 
-    def _pod_group(self, state: "State", info: PodGroupInfo, placements: Sequence[Placement]) -> Trial:
-        found = feasible_attempts(self._variant, state, info, placements, self._ledger)
-        failed = next((tried for tried in found if tried.error), None)
+    def _pod_group(
+        self, state: "State", info: PodGroupInfo, placements: Sequence[Placement]
+    ) -> SubtreeOutcome:
+        attempts = feasible_attempts(self._variant, state, info, placements, self._pdb_tracker)
+        failed = next((each_attempt for each_attempt in attempts if each_attempt.error), None)
         if failed is not None:
-            return Trial(info, failed.placement, failed.cycles, refusal=failed.refusal, error=True)
-        if found:
-            chosen = self._best(state, info, found)
-            return Trial(info, chosen.placement, chosen.cycles)
-        first = attempt(self._variant, state, info, placements[0], self._ledger)
+            return SubtreeOutcome(
+                info, failed.placement, failed.cycles, rejection_reason=failed.rejection_reason, error=True
+            )
+        if attempts:
+            chosen = self._best(state, info, attempts)
+            return SubtreeOutcome(info, chosen.placement, chosen.cycles)
+        first = attempt(self._variant, state, info, placements[0], self._pdb_tracker)
         if first.error:
-            return Trial(info, first.placement, first.cycles, refusal=first.refusal, error=True)
+            return SubtreeOutcome(
+                info, first.placement, first.cycles, rejection_reason=first.rejection_reason, error=True
+            )
         needed = self._variant.needed(info)
         if len(info.scheduled) >= needed:
-            return Trial(info, first.placement, first.cycles)
-        return Trial(
+            return SubtreeOutcome(info, first.placement, first.cycles)
+        return SubtreeOutcome(
             info,
             first.placement,
             first.cycles,
-            refusal=self._counted(info, first.refusal, len(placements)),
+            rejection_reason=self._counted(info, first.rejection_reason, len(placements)),
             hopeless=len(info.scheduled) + len(info.pods) < needed,
         )
 
-    def _best(self, state: "State", info: PodGroupInfo, found: Sequence[Attempt]) -> Attempt:
-        best = self._variant.choose(state, info, [Candidate(t.placement, t.assignment) for t in found])
-        return next(tried for tried in found if tried.placement is best.placement)
+    def _best(
+        self, state: "State", info: PodGroupInfo, attempts: Sequence[PlacementAttempt]
+    ) -> PlacementAttempt:
+        best = self._variant.choose(state, info, [Candidate(t.placement, t.assignment) for t in attempts])
+        return next(each_attempt for each_attempt in attempts if each_attempt.placement is best.placement)
 
     def _composite(
         self, state: "State", item: Composite, info: PodGroupInfo, placements: Sequence[Placement]
-    ) -> Trial:
+    ) -> SubtreeOutcome:
         enough = self._variant.enough(placements)
         candidates: list[Candidate] = []
-        tried: list[Trial] = []
+        outcomes: list[SubtreeOutcome] = []
         for placement in placements:
-            trial = self._in_placement(state, item, info, placement)
-            tried.append(trial)
-            if trial.error:
-                return trial
-            if not trial.refusal:
-                candidates.append(Candidate(placement, trial.assignment))
+            outcome = self._in_placement(state, item, info, placement)
+            outcomes.append(outcome)
+            if outcome.error:
+                return outcome
+            if not outcome.rejection_reason:
+                candidates.append(Candidate(placement, outcome.assignment))
                 if len(candidates) >= enough:
                     break
         if not candidates:
-            return replace(tried[0], refusal=self._counted(info, tried[0].refusal, len(placements)))
+            return replace(
+                outcomes[0],
+                rejection_reason=self._counted(info, outcomes[0].rejection_reason, len(placements)),
+            )
         best = self._variant.choose(state, info, candidates)
-        return next(trial for trial in tried if trial.placement is best.placement)
+        return next(outcome for outcome in outcomes if outcome.placement is best.placement)
 
     def _in_placement(
         self, state: "State", item: Composite, info: PodGroupInfo, placement: Placement
-    ) -> Trial:
+    ) -> SubtreeOutcome:
         """Try the children of a node in order, each on top of the earlier children's placements."""
-        beside = state.copy()
-        children: list[Trial] = []
+        scratch = state.copy()
+        children: list[SubtreeOutcome] = []
         scheduled = hopeless = 0
         for child in item.children:
             if infeasible(item.needed_groups, len(item.children) - len(children) + scheduled, 0):
                 break
-            trial = self.attempt(beside, child, placement)
-            children.append(trial)
-            if trial.error:
-                text = f"composite pod group evaluation failed due to child error: {trial.refusal}"
-                return Trial(info, placement, children=tuple(children), refusal=text, error=True)
-            if trial.refusal:
-                hopeless += trial.hopeless
+            outcome = self.attempt(scratch, child, placement)
+            children.append(outcome)
+            if outcome.error:
+                text = f"composite pod group evaluation failed due to child error: {outcome.rejection_reason}"
+                return SubtreeOutcome(
+                    info, placement, children=tuple(children), rejection_reason=text, error=True
+                )
+            if outcome.rejection_reason:
+                hopeless += outcome.hopeless
                 continue
             scheduled += 1
-            for cycle in trial.kept():
+            for cycle in outcome.accepted_cycles():
                 if cycle.outcome == "bound":
-                    apply(beside, cycle, self._ledger)
-        return Trial(
+                    apply(scratch, cycle, self._pdb_tracker)
+        return SubtreeOutcome(
             info,
             placement,
             children=tuple(children),
-            refusal=infeasible(item.needed_groups, scheduled, len(item.children) - len(children)),
+            rejection_reason=infeasible(item.needed_groups, scheduled, len(item.children) - len(children)),
             hopeless=len(item.children) - hopeless < item.needed_groups,
         )
 
-    def _counted(self, info: PodGroupInfo, refusal: str, placements: int) -> str:
+    def _counted(self, info: PodGroupInfo, rejection_reason: str, placements: int) -> str:
         if not self._variant.counts_placements(info):
-            return refusal
-        return f"0/{placements} placements are available, first placement status: {refusal}"
+            return rejection_reason
+        return f"0/{placements} placements are available, first placement status: {rejection_reason}"

@@ -14,14 +14,14 @@ from ..cycle.cycle import Cycle, apply, complete
 from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
-from .attempt import Attempt, walk
-from .composite import TreeWalk, Trial
+from .attempt import PlacementAttempt, walk
+from .composite import SubtreeOutcome, TreeWalk
 from .outcome import Member
 from .placement import Assignment, Placement, info_of
 from .placement_cycle import WAITING, PlacedCycle, nominated_member
-from .preemption import make_room
+from .preemption import find_victims
 from .variant_selection import variant_of_trees
-from .variants import NOBODY
+from .variants import NONE_SCHEDULABLE
 
 if TYPE_CHECKING:
     from ..cycle.budget_ledger import PdbTracker
@@ -35,11 +35,11 @@ class TreeCycle(PlacedCycle):
 
     Attributes
     ----------
-    trial : Trial or None
+    trial : SubtreeOutcome or None
         The root's trial; None if nothing was tried.
     """
 
-    trial: Trial | None = None
+    trial: SubtreeOutcome | None = None
 
     @property
     def constrained(self) -> bool:
@@ -51,14 +51,14 @@ class TreeCycle(PlacedCycle):
         root = self.info.group
         assert isinstance(root, Composite)
         keys = {i: leaf.key for leaf in root.leaves() for i in leaf.pending}
-        tried: set[int] = set()
+        reported: set[int] = set()
         if self.trial is not None:
             for member in _MemberOutcomes(self, pdb_tracker).below(state.copy(), self.trial, ""):
-                tried.add(member.cycle.pod)
+                reported.add(member.cycle.pod)
                 yield member
         for i in self.info.pods:
-            if i not in tried:
-                yield _member_outcome(self, Cycle(i), "", self.refusal, keys[i])
+            if i not in reported:
+                yield _member_outcome(self, Cycle(i), "", self.rejection_reason, keys[i])
 
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the tree's trace entry, with the groups that were tried, parents first."""
@@ -66,15 +66,19 @@ class TreeCycle(PlacedCycle):
         if written is None:
             return None
         del written["podGroup"]
-        found = [_entry(node) for node in _nodes(self.trial)]
-        return {"compositePodGroup": self.info.group.key, **written, "groups": found}
+        entries = [_entry(node) for node in _nodes(self.trial)]
+        return {"compositePodGroup": self.info.group.key, **written, "groups": entries}
 
 
 def schedule_tree(
-    cluster: "Cluster", state: "State", root: Composite, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
+    cluster: "Cluster",
+    state: "State",
+    root: Composite,
+    pdb_tracker: "PdbTracker",
+    evicted: Collection[int] = (),
 ) -> TreeCycle | None:
     """Try to place a tree; changes nothing. Parameters and result as for `schedule_group`."""
-    info = info_of(cluster, state, root, gone)
+    info = info_of(cluster, state, root, evicted)
     if not info.pods:
         return None
     variant = variant_of_trees(cluster, info.pods[0])
@@ -83,37 +87,39 @@ def schedule_tree(
     if not cluster.n_nodes:
         return TreeCycle(variant, info, NO_NODES, error=True)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
-    steps = TreeWalk(variant, pdb_tracker, gone)
+    steps = TreeWalk(variant, pdb_tracker, evicted)
     trial = steps.attempt(state, root, everywhere)
     if trial.error:
-        return TreeCycle(variant, info, trial.refusal, error=True, trial=trial)
+        return TreeCycle(variant, info, trial.rejection_reason, error=True, trial=trial)
     if trial.assignment:
-        made = Attempt(trial.placement or everywhere, tuple(trial.kept()), "")
-        return TreeCycle(variant, info, "", error=False, attempt=made, trial=trial)
-    refusal = trial.refusal or NOBODY
+        accepted = PlacementAttempt(trial.placement or everywhere, tuple(trial.accepted_cycles()), "")
+        return TreeCycle(variant, info, "", error=False, attempt=accepted, trial=trial)
+    rejection_reason = trial.rejection_reason or NONE_SCHEDULABLE
     if trial.hopeless:
-        return TreeCycle(variant, info, refusal, error=False, trial=trial)
+        return TreeCycle(variant, info, rejection_reason, error=False, trial=trial)
 
     def place(emptied: "State") -> Assignment:
         return steps.attempt(emptied, root, everywhere).assignment
 
-    def apart(j: int, assignment: Assignment) -> bool:
-        return _is_apart(cluster, state, root, j, assignment)
+    def in_other_domain(j: int, assignment: Assignment) -> bool:
+        return _is_in_other_domain(cluster, state, root, j, assignment)
 
-    room = make_room(variant, state, info, pdb_tracker, place, apart)
-    if isinstance(room, str):
-        return TreeCycle(variant, info, f"{refusal}, {room}", error=False, trial=trial)
-    return TreeCycle(variant, info, WAITING, error=False, preemption=room, trial=trial)
+    preemption = find_victims(variant, state, info, pdb_tracker, place, in_other_domain)
+    if isinstance(preemption, str):
+        return TreeCycle(variant, info, f"{rejection_reason}, {preemption}", error=False, trial=trial)
+    return TreeCycle(variant, info, WAITING, error=False, preemption=preemption, trial=trial)
 
 
-def _is_apart(cluster: "Cluster", state: "State", root: Composite, j: int, assignment: Assignment) -> bool:
+def _is_in_other_domain(
+    cluster: "Cluster", state: "State", root: Composite, j: int, assignment: Assignment
+) -> bool:
     """Whether a running member is in another domain than the new members of a group that it is below."""
     for group in (*root.leaves(), *root.inner()):
         if j in group.members:
             for key in group.topology_keys:
                 ids = cluster.domains(key).ids
-                here = ids[state.node_of[j]]
-                if any(ids[n] != here for i, n in assignment.items() if i in group.members):
+                domain = ids[state.node_of[j]]
+                if any(ids[n] != domain for i, n in assignment.items() if i in group.members):
                     return True
     return False
 
@@ -123,74 +129,80 @@ class _MemberOutcomes:
 
     def __init__(self, cycle: TreeCycle, pdb_tracker: "PdbTracker") -> None:
         self._cycle = cycle
-        self._ledger = pdb_tracker
+        self._pdb_tracker = pdb_tracker
 
-    def below(self, state: "State", node: Trial, above: str) -> Iterator[Member]:
+    def below(self, state: "State", node: SubtreeOutcome, above: str) -> Iterator[Member]:
         """Report the members below a node and place them in `state`; `above` is its parents' refusal."""
-        refusal = node.refusal or above
+        rejection_reason = node.rejection_reason or above
         if isinstance(node.info.group, Composite):
-            yield from self._children(state.copy(), node, refusal)
+            yield from self._children(state.copy(), node, rejection_reason)
         else:
-            yield from self._pod_group(state.copy(), node, refusal)
-        for own in node.kept():
-            if own.outcome == "bound":
-                apply(state, own, self._ledger)
+            yield from self._pod_group(state.copy(), node, rejection_reason)
+        for member_cycle in node.accepted_cycles():
+            if member_cycle.outcome == "bound":
+                apply(state, member_cycle, self._pdb_tracker)
 
-    def _children(self, state: "State", node: Trial, refusal: str) -> Iterator[Member]:
+    def _children(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
         assert isinstance(node.info.group, Composite)
         for child in node.children:
-            yield from self.below(state, child, refusal)
+            yield from self.below(state, child, rejection_reason)
         for group in node.info.group.children[len(node.children) :]:
             for i in group.pending:
                 if i in node.info.pods:
-                    yield _member_outcome(self._cycle, Cycle(i), "", refusal, group.key)
+                    yield _member_outcome(self._cycle, Cycle(i), "", rejection_reason, group.key)
 
-    def _pod_group(self, state: "State", node: Trial, refusal: str) -> Iterator[Member]:
+    def _pod_group(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
         cycle, key = self._cycle, node.info.group.key
         reported = 0
         if node.placement is not None:
-            steps = walk(cycle.variant, state, node.info, node.placement, self._ledger)
-            for own, tried in zip(steps, node.cycles, strict=False):
+            steps = walk(cycle.variant, state, node.info, node.placement, self._pdb_tracker)
+            for member_cycle, attempted in zip(steps, node.cycles, strict=False):
                 reported += 1
-                complete(framework_for(cycle.variant.cluster, own.pod), state, own)
-                message = own.message(cycle.variant.cluster.n_nodes)
-                kept = replace(own, allocations=tried.allocations)
-                yield _member_outcome(cycle, kept, message, refusal, key, node.placement.name)
+                complete(framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle)
+                message = member_cycle.message(cycle.variant.cluster.n_nodes)
+                with_devices = replace(member_cycle, allocations=attempted.allocations)
+                yield _member_outcome(
+                    cycle, with_devices, message, rejection_reason, key, node.placement.name
+                )
         for i in node.info.pods[reported:]:
-            yield _member_outcome(cycle, Cycle(i), "", refusal, key)
+            yield _member_outcome(cycle, Cycle(i), "", rejection_reason, key)
 
 
 def _member_outcome(
-    tree: TreeCycle, own: Cycle, message: str, refusal: str, group: str, placement: str = ""
+    tree: TreeCycle, member_cycle: Cycle, message: str, rejection_reason: str, group: str, placement: str = ""
 ) -> Member:
     """Adjust a member's own cycle to the tree's outcome."""
     if tree.error:
-        text = own.error or tree.refusal
-        failed = replace(own, outcome="unschedulable", node=-1, error=text)
-        return Member(failed, text, group, placement, of_group=not own.error)
-    if tree.placed and not refusal:
-        return Member(own, message, group, placement)
-    made = tree.preemption
-    if made is not None and own.pod in made.assignment:
-        return Member(nominated_member(made, own), tree.refusal, group, placement, of_group=True)
-    out = replace(own, outcome="unschedulable", node=-1)
-    return Member(out, message or refusal or tree.refusal, group, placement, of_group=not message)
+        text = member_cycle.error or tree.rejection_reason
+        failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
+        return Member(failed, text, group, placement, of_group=not member_cycle.error)
+    if tree.placed and not rejection_reason:
+        return Member(member_cycle, message, group, placement)
+    preemption = tree.preemption
+    if preemption is not None and member_cycle.pod in preemption.assignment:
+        return Member(
+            nominated_member(preemption, member_cycle), tree.rejection_reason, group, placement, of_group=True
+        )
+    out = replace(member_cycle, outcome="unschedulable", node=-1)
+    return Member(
+        out, message or rejection_reason or tree.rejection_reason, group, placement, of_group=not message
+    )
 
 
-def _entry(node: Trial) -> dict[str, Any]:
+def _entry(node: SubtreeOutcome) -> dict[str, Any]:
     """Describe the outcome of a tree's group, with its placement if one was tried."""
     group = node.info.group
     kind = "compositePodGroup" if isinstance(group, Composite) else "podGroup"
-    status = "Error" if node.error else "Unschedulable" if node.refusal else "Success"
+    status = "Error" if node.error else "Unschedulable" if node.rejection_reason else "Success"
     return {
         kind: group.key,
         "placement": node.placement.name if node.placement is not None else None,
         "status": status,
-        **({"message": node.refusal} if node.refusal else {}),
+        **({"message": node.rejection_reason} if node.rejection_reason else {}),
     }
 
 
-def _nodes(trial: Trial | None) -> Iterator[Trial]:
+def _nodes(trial: SubtreeOutcome | None) -> Iterator[SubtreeOutcome]:
     if trial is not None:
         yield trial
         for child in trial.children:

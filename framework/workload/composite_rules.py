@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-def standing(
-    cluster: "Cluster", group: Group, placed: Mapping[int, int], gone: Collection[int]
+def final_nodes(
+    cluster: "Cluster", group: Group, placed: Mapping[int, int], evicted: Collection[int]
 ) -> dict[int, int]:
     """Return the members that are on a node in the end, with their nodes.
 
@@ -31,12 +31,12 @@ def standing(
     cluster, group : Cluster, Group
     placed : mapping
         The final node of each newly scheduled pod.
-    gone : collection of int
+    evicted : collection of int
         Running pods that have left.
     """
-    stands = {i: cluster.pods[i].initial_node for i in group.running if i not in gone}
-    stands.update((i, placed[i]) for i in group.members if i in placed)
-    return stands
+    node_of = {i: cluster.pods[i].initial_node for i in group.running if i not in evicted}
+    node_of.update((i, placed[i]) for i in group.members if i in placed)
+    return node_of
 
 
 def title(group: Group) -> str:
@@ -44,52 +44,54 @@ def title(group: Group) -> str:
     return f"{'composite ' if isinstance(group, Composite) else ''}pod group {group.key}"
 
 
-def stands(group: Group, where: Mapping[int, int]) -> bool:
+def has_quorum(group: Group, node_of: Mapping[int, int]) -> bool:
     """Whether a group has its quorum, given the members on nodes."""
     if isinstance(group, Composite):
-        return standing_children(group, where) >= group.needed_groups
-    return sum(i in where for i in group.members) >= group.quorum
+        return children_with_quorum(group, node_of) >= group.needed_groups
+    return sum(i in node_of for i in group.members) >= group.quorum
 
 
-def standing_children(item: Composite, where: Mapping[int, int]) -> int:
+def children_with_quorum(composite: Composite, node_of: Mapping[int, int]) -> int:
     """Count the children that have their quorum, given the members on nodes."""
-    return sum(stands(child, where) for child in item.children)
+    return sum(has_quorum(child, node_of) for child in composite.children)
 
 
-def gaining_stand(group: Group, where: Mapping[int, int], new: Collection[int]) -> bool:
+def gaining_groups_have_quorum(group: Group, node_of: Mapping[int, int], new: Collection[int]) -> bool:
     """Whether a group that gains members has its quorum, as must every gaining group below it."""
     if not any(i in group.members for i in new):
-        return stands(group, where)
+        return has_quorum(group, node_of)
     below = group.children if isinstance(group, Composite) else ()
     gaining = [child for child in below if any(i in child.members for i in new)]
-    return stands(group, where) and all(gaining_stand(child, where, new) for child in gaining)
+    return has_quorum(group, node_of) and all(
+        gaining_groups_have_quorum(child, node_of, new) for child in gaining
+    )
 
 
 def faults_of_composite(
-    cluster: "Cluster", item: Composite, placed: Mapping[int, int], gone: Collection[int]
+    cluster: "Cluster", composite: Composite, placed: Mapping[int, int], evicted: Collection[int]
 ) -> Iterator[str]:
-    """Report the rules that a CompositePodGroup with a new member breaks; parameters as for `standing`."""
-    where = standing(cluster, item, placed, gone)
-    children = standing_children(item, where)
-    if children < item.needed_groups:
-        yield f"composite pod group {item.key} has only {children} of {item.needed_groups} groups"
-    yield from faults_of_domains(cluster, item, where)
+    """Report the rules that a CompositePodGroup with a new member breaks; parameters as for `final_nodes`."""
+    node_of = final_nodes(cluster, composite, placed, evicted)
+    children = children_with_quorum(composite, node_of)
+    if children < composite.needed_groups:
+        yield f"composite pod group {composite.key} has only {children} of {composite.needed_groups} groups"
+    yield from faults_of_domains(cluster, composite, node_of)
 
 
-def faults_of_domains(cluster: "Cluster", group: Group, where: Mapping[int, int]) -> Iterator[str]:
-    """Say where the members of a group, given with their nodes, are not in one domain of a required key."""
+def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, int]) -> Iterator[str]:
+    """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        off = next((i for i, n in where.items() if ids[n] == OFF_KEY), None)
+        off = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
         if off is not None:
             yield (
-                f"{title(group)}: {cluster.pods[off].key} is on {cluster.node_names[where[off]]}, "
+                f"{title(group)}: {cluster.pods[off].key} is on {cluster.node_names[node_of[off]]}, "
                 f"which lacks the label {key}"
             )
         values = cluster.domains(key).values
-        taken = sorted({values[ids[n]] for n in where.values() if ids[n] != OFF_KEY})
-        if len(taken) > 1:
-            yield f"{title(group)} is in more than one domain of {key}: {', '.join(taken)}"
+        occupied = sorted({values[ids[n]] for n in node_of.values() if ids[n] != OFF_KEY})
+        if len(occupied) > 1:
+            yield f"{title(group)} is in more than one domain of {key}: {', '.join(occupied)}"
 
 
 def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
@@ -122,11 +124,11 @@ def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
     """
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     joined = {group.index}
-    for item in above(cluster, group):
-        where = {i: int(state.node_of[i]) for i in item.members if state.node_of[i] >= 0}
-        children = sum(child.index in joined or stands(child, where) for child in item.children)
-        if children < item.needed_groups:
+    for composite in above(cluster, group):
+        node_of = {i: int(state.node_of[i]) for i in composite.members if state.node_of[i] >= 0}
+        children = sum(child.index in joined or has_quorum(child, node_of) for child in composite.children)
+        if children < composite.needed_groups:
             return np.zeros(cluster.n_nodes, dtype=np.bool_)
-        joined.add(item.index)
-        mask &= nodes_in_domains(cluster, state, item)
+        joined.add(composite.index)
+        mask &= nodes_in_domains(cluster, state, composite)
     return mask

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def schedule_group(
-    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker", gone: Collection[int] = ()
+    cluster: "Cluster", state: "State", group: Group, pdb_tracker: "PdbTracker", evicted: Collection[int] = ()
 ) -> GroupCycle | None:
     """Try to place a group or a tree; changes nothing.
 
@@ -39,7 +39,7 @@ def schedule_group(
         One that is in the active queue; of a tree the root.
     pdb_tracker : PdbTracker
         The budgets at this moment.
-    gone : collection of int
+    evicted : collection of int
         Pods that were evicted in this round; they are not scheduled again.
 
     Returns
@@ -48,8 +48,8 @@ def schedule_group(
         None if no member is left to be placed, or if too many left for the rest to be in the queue.
     """
     if isinstance(group, Composite):
-        return schedule_tree(cluster, state, group, pdb_tracker, gone)
-    info = info_of(cluster, state, group, gone)
+        return schedule_tree(cluster, state, group, pdb_tracker, evicted)
+    info = info_of(cluster, state, group, evicted)
     if not info.pods or not info.enough_known:
         return None
     variant = variant_for(cluster, info.pods[0])

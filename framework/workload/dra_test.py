@@ -44,8 +44,8 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
             return Status(Code.UNRESOLVABLE, self.name, (str(problem),))
         if not keys:
             return parents
-        found = [part for parent in parents for part in self._divide(state, index, parent, keys)]
-        return found or Status(Code.UNSCHEDULABLE, self.name, ("cannot allocate all claims",))
+        placements = [part for parent in parents for part in self._divide(state, index, parent, keys)]
+        return placements or Status(Code.UNSCHEDULABLE, self.name, ("cannot allocate all claims",))
 
     def _divide(
         self, state: "State", index: DeviceIndex, parent: Placement, keys: Sequence[str]
@@ -53,7 +53,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
         """Return a placement for each set of devices, in the order of the nodes that give it first."""
         assert state.claims is not None
         specs = [index.spec(key) for key in keys]
-        answers: dict[tuple[Allocation, ...], None] = {}
+        distinct: dict[tuple[Allocation, ...], None] = {}
         for n in np.flatnonzero(parent.nodes).tolist():
             try:
                 picks = allocate(index.inventory.view(n), specs, state.claims, index.inventory.counters)
@@ -61,18 +61,20 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
                 continue  # upstream logs it and goes on with the next node
             if picks is not None:
                 node = self.cluster.node_names[n]
-                answers[tuple(write(key, own, node) for key, own in zip(keys, picks, strict=True))] = None
-        found: list[Placement] = []
-        for allocations in answers:
+                distinct[
+                    tuple(write(key, claim_picks, node) for key, claim_picks in zip(keys, picks, strict=True))
+                ] = None
+        placements: list[Placement] = []
+        for allocations in distinct:
             nodes = parent.nodes
             for allocation in allocations:
-                reach = index.accessible_nodes(allocation)
-                nodes = nodes if reach is None else nodes & reach
+                accessible = index.accessible_nodes(allocation)
+                nodes = nodes if accessible is None else nodes & accessible
             if nodes.any():
                 devices = (str(result.id) for allocation in allocations for result in allocation.results)
                 name = "/".join(part for part in (parent.name, ",".join(devices)) if part)
-                found.append(Placement(name, nodes, dict(zip(keys, allocations, strict=True))))
-        return found
+                placements.append(Placement(name, nodes, dict(zip(keys, allocations, strict=True))))
+        return placements
 
     def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
         """Allocate the placement's claims."""

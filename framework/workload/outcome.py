@@ -46,7 +46,7 @@ class GroupCycle(ABC):
     ----------
     variant : WorkloadCycleVariant
     info : PodGroupInfo
-    refusal : str
+    rejection_reason : str
         Why no member is placed; empty if members are bound.
     error : bool
         Whether the cycle ended in an error.
@@ -54,13 +54,13 @@ class GroupCycle(ABC):
 
     variant: WorkloadCycleVariant
     info: PodGroupInfo
-    refusal: str
+    rejection_reason: str
     error: bool
 
     @property
     def placed(self) -> bool:
         """Whether members are bound."""
-        return not self.refusal
+        return not self.rejection_reason
 
     @property
     def constrained(self) -> bool:
@@ -83,18 +83,18 @@ class GroupCycle(ABC):
         Each is given while its reasons can be read; `state` is that of the cycle, and is not changed.
         """
 
-    def told(self, own: Cycle, message: str, *, of_group: bool = False) -> Member:
+    def member_outcome(self, member_cycle: Cycle, message: str, *, of_group: bool = False) -> Member:
         """Return the outcome for a member of the group itself."""
-        return Member(own, message, self.info.group.key, self.placement or "", of_group)
+        return Member(member_cycle, message, self.info.group.key, self.placement or "", of_group)
 
     @abstractmethod
     def outcomes(self) -> Sequence[Cycle]:
-        """Return the cycles by which the outcome happens: members are bound, nominated or left alone."""
+        """Return the members' final cycles: each is bound, nominated or unchanged."""
 
     @abstractmethod
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the group's trace entry; None if the group had no cycle."""
 
-    def happen(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
+    def apply_to(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
         """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""
-        return {own.pod: apply(state, own, pdb_tracker) for own in self.outcomes()}
+        return {member_cycle.pod: apply(state, member_cycle, pdb_tracker) for member_cycle in self.outcomes()}

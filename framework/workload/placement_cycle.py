@@ -17,11 +17,11 @@ from ..cycle.preemption import Preemption
 from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..definitions.status import Code, Status
-from .attempt import Attempt, assume, attempt, walk
+from .attempt import PlacementAttempt, assume, attempt, walk
 from .outcome import GroupCycle, Member
 from .placement import Assignment, Placement, PodGroupInfo
-from .preemption import GroupPreemption, make_room
-from .prefilter import Room
+from .preemption import GroupPreemption, find_victims
+from .prefilter import GroupCapacity
 from .variants import Candidate, Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
@@ -37,13 +37,13 @@ class PlacedCycle(GroupCycle):
 
     Attributes
     ----------
-    attempt : Attempt or None
+    attempt : SimulatedOutcome or None
         In the chosen placement; if no placement is feasible, in the first one.  None if there was none.
     preemption : GroupPreemption or None
         The preemption for the group, if any.
     """
 
-    attempt: Attempt | None = None
+    attempt: PlacementAttempt | None = None
     preemption: GroupPreemption | None = None
 
     @property
@@ -53,55 +53,59 @@ class PlacedCycle(GroupCycle):
 
     def departures(self) -> Iterator[tuple[int, int]]:
         """Return the victims on a member's node with that member, those elsewhere with the first one."""
-        for i, victims in self.preemption.serves.items() if self.preemption is not None else ():
+        for i, victims in self.preemption.victims_of.items() if self.preemption is not None else ():
             yield from ((j, i) for j in victims)
 
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried."""
-        tried = 0
+        n_tried = 0
         if self.attempt is not None:
             trial = state.copy()
             placement = self.attempt.placement
             if not assume(self.variant, trial, self.info, placement):
-                for own in walk(self.variant, trial, self.info, placement, pdb_tracker):
-                    tried += 1
-                    complete(framework_for(self.variant.cluster, own.pod), trial, own)
-                    message = own.message(self.variant.cluster.n_nodes)
-                    kept = replace(own, allocations=self.attempt.cycles[tried - 1].allocations)
-                    yield self._of_group(kept, message)
-        for i in self.info.pods[tried:]:
+                for member_cycle in walk(self.variant, trial, self.info, placement, pdb_tracker):
+                    n_tried += 1
+                    complete(framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle)
+                    message = member_cycle.message(self.variant.cluster.n_nodes)
+                    with_devices = replace(
+                        member_cycle, allocations=self.attempt.cycles[n_tried - 1].allocations
+                    )
+                    yield self._of_group(with_devices, message)
+        for i in self.info.pods[n_tried:]:
             yield self._of_group(Cycle(i), "")
 
     def outcomes(self) -> Sequence[Cycle]:
         """Return the members' cycles; members placed by preemption are nominated."""
-        made = self.preemption
+        preemption = self.preemption
         if self.placed and self.attempt is not None:
-            tried = {own.pod for own in self.attempt.cycles}
-            return [*self.attempt.cycles, *(Cycle(i) for i in self.info.pods if i not in tried)]
-        if made is not None:
-            return [nominated_member(made, Cycle(i)) for i in made.assignment]
+            attempted = {member_cycle.pod for member_cycle in self.attempt.cycles}
+            return [*self.attempt.cycles, *(Cycle(i) for i in self.info.pods if i not in attempted)]
+        if preemption is not None:
+            return [nominated_member(preemption, Cycle(i)) for i in preemption.assignment]
         return [Cycle(i) for i in self.info.pods]
 
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Describe the placement of the members' cycles; the other placements' outcomes are not kept."""
-        cluster, tried = self.variant.cluster, self.attempt
-        if self.error and tried is None and self.info.group.waits is not None:
+        cluster, chosen = self.variant.cluster, self.attempt
+        if self.error and chosen is None and self.info.group.waits is not None:
             return None
         placements = []
-        if tried is not None:
+        if chosen is not None:
             nodes = [
-                name for name, inside in zip(cluster.node_names, tried.placement.nodes, strict=True) if inside
+                name
+                for name, inside in zip(cluster.node_names, chosen.placement.nodes, strict=True)
+                if inside
             ]
-            status = "Error" if tried.error else "Unschedulable" if tried.refusal else "Success"
-            where = [
+            status = "Error" if chosen.error else "Unschedulable" if chosen.rejection_reason else "Success"
+            members = [
                 {
-                    "pod": cluster.pods[own.pod].key,
-                    "node": cluster.node_names[own.node] if own.node >= 0 else None,
+                    "pod": cluster.pods[member_cycle.pod].key,
+                    "node": cluster.node_names[member_cycle.node] if member_cycle.node >= 0 else None,
                 }
-                for own in tried.cycles
+                for member_cycle in chosen.cycles
             ]
             placements.append(
-                {"name": tried.placement.name, "nodes": nodes, "status": status, "members": where}
+                {"name": chosen.placement.name, "nodes": nodes, "status": status, "members": members}
             )
         return {
             "podGroup": self.info.group.key,
@@ -110,7 +114,7 @@ class PlacedCycle(GroupCycle):
             "placement": self.placement if self.placed else None,
             "result": self._result,
             **({} if self.placed else {"reason": "SchedulerError" if self.error else "Unschedulable"}),
-            **({} if self.placed else {"message": self.refusal}),
+            **({} if self.placed else {"message": self.rejection_reason}),
             "victims": [cluster.pods[j].key for j in self.preemption.victims] if self.preemption else [],
         }
 
@@ -122,19 +126,21 @@ class PlacedCycle(GroupCycle):
             return "waitingOnPreemption"
         return "scheduled" if self.placed else "unschedulable"
 
-    def _of_group(self, own: Cycle, message: str) -> Member:
+    def _of_group(self, member_cycle: Cycle, message: str) -> Member:
         """Adjust a member's own cycle to the group's outcome."""
         if self.error:
-            text = own.error or self.refusal
-            failed = replace(own, outcome="unschedulable", node=-1, error=text)
-            return self.told(failed, text, of_group=not own.error)
+            text = member_cycle.error or self.rejection_reason
+            failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
+            return self.member_outcome(failed, text, of_group=not member_cycle.error)
         if self.placed:
-            return self.told(own, message)
-        made = self.preemption
-        if made is not None and own.pod in made.assignment:
-            return self.told(nominated_member(made, own), self.refusal, of_group=True)
-        left = replace(own, outcome="unschedulable", node=-1)
-        return self.told(left, message or self.refusal, of_group=not message)
+            return self.member_outcome(member_cycle, message)
+        preemption = self.preemption
+        if preemption is not None and member_cycle.pod in preemption.assignment:
+            return self.member_outcome(
+                nominated_member(preemption, member_cycle), self.rejection_reason, of_group=True
+            )
+        unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
+        return self.member_outcome(unscheduled, message or self.rejection_reason, of_group=not message)
 
 
 def place_group(
@@ -158,15 +164,17 @@ def place_group(
     placements = generate(variant, state, info, everywhere)
     if isinstance(placements, Status):
         return PlacedCycle(variant, info, placements.message, error=placements.code is Code.ERROR)
-    found = feasible_attempts(variant, state, info, placements, pdb_tracker)
-    if not found:
+    attempts = feasible_attempts(variant, state, info, placements, pdb_tracker)
+    if not attempts:
         first = attempt(variant, state, info, placements[0], pdb_tracker)
-        return _refused(variant, state, info, first, len(placements), pdb_tracker)
-    failed = next((tried for tried in found if tried.error), None)
+        return _rejected(variant, state, info, first, len(placements), pdb_tracker)
+    failed = next((candidate for candidate in attempts if candidate.error), None)
     if failed is not None:
-        return PlacedCycle(variant, info, failed.refusal, error=True, attempt=failed)
-    best = variant.choose(state, info, [Candidate(tried.placement, tried.assignment) for tried in found])
-    chosen = next(tried for tried in found if tried.placement is best.placement)
+        return PlacedCycle(variant, info, failed.rejection_reason, error=True, attempt=failed)
+    best = variant.choose(
+        state, info, [Candidate(candidate.placement, candidate.assignment) for candidate in attempts]
+    )
+    chosen = next(candidate for candidate in attempts if candidate.placement is best.placement)
     return PlacedCycle(variant, info, "", error=False, attempt=chosen)
 
 
@@ -174,15 +182,15 @@ def generate(
     variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, within: Placement
 ) -> Sequence[Placement] | Status:
     """Return the placements of a group in a part of the cluster; a `Status` if there is none."""
-    found: Sequence[Placement] = (Placement("", within.nodes),)
+    placements: Sequence[Placement] = (Placement("", within.nodes),)
     for generator in variant.generators:
-        parts = generator.generate_placements(state, info, found)
+        parts = generator.generate_placements(state, info, placements)
         if isinstance(parts, Status):
             return parts
-        found = parts
+        placements = parts
     nominated = [state.nominated[i] for i in info.pods if i in state.nominated]
     # The placement in which members are nominated comes first; the others keep their order.
-    return sorted(found, key=lambda placement: not any(placement.nodes[n] for n in nominated))
+    return sorted(placements, key=lambda placement: not any(placement.nodes[n] for n in nominated))
 
 
 def feasible_attempts(
@@ -191,54 +199,56 @@ def feasible_attempts(
     info: PodGroupInfo,
     placements: Sequence[Placement],
     pdb_tracker: "PdbTracker",
-) -> list[Attempt]:
-    """Return the attempts that hold and can win, by the placements' names; one alone after an error.
+) -> list[PlacementAttempt]:
+    """Return the feasible attempts that can win, by placement name; after an error, only that attempt.
 
     A placement that cannot beat the best so far is skipped.
     """
     enough = variant.enough(placements)
-    room = Room(variant.cluster, state, info)
+    capacity = GroupCapacity(variant.cluster, state, info)
     needed = variant.needed(info) - len(info.scheduled)
     promising = [
-        (variant.most(state, info, placement), k, placement)
+        (variant.rank_bound(state, info, placement), k, placement)
         for k, placement in enumerate(placements)
-        if not room.too_small(placement, needed)
+        if not capacity.too_small(placement, needed)
     ]
-    found: list[tuple[int, Attempt]] = []
+    attempts: list[tuple[int, PlacementAttempt]] = []
     best: tuple[Rank, int] | None = None
-    for most, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
-        if best is not None and (most, -k) < best:
+    for rank_bound, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
+        if best is not None and (rank_bound, -k) < best:
             continue
-        tried = attempt(variant, state, info, placement, pdb_tracker)
-        if tried.error:
-            return [tried]
-        if not tried.refusal:
-            found.append((k, tried))
-            if len(found) >= enough:
+        candidate = attempt(variant, state, info, placement, pdb_tracker)
+        if candidate.error:
+            return [candidate]
+        if not candidate.rejection_reason:
+            attempts.append((k, candidate))
+            if len(attempts) >= enough:
                 break
-            rank = variant.rank(state, info, Candidate(placement, tried.assignment))
+            rank = variant.rank(state, info, Candidate(placement, candidate.assignment))
             best = max(best, (rank, -k)) if best is not None else (rank, -k)
-    return [tried for _, tried in sorted(found, key=lambda entry: entry[0])]
+    return [candidate for _, candidate in sorted(attempts, key=lambda entry: entry[0])]
 
 
-def _refused(
+def _rejected(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
-    first: Attempt,
+    first: PlacementAttempt,
     n_placements: int,
     pdb_tracker: "PdbTracker",
 ) -> PlacedCycle:
     """Describe why no placement is feasible, and try preemption."""
-    refusal = first.refusal
+    rejection_reason = first.rejection_reason
     if variant.counts_placements(info):
-        refusal = f"0/{n_placements} placements are available, first placement status: {refusal}"
+        rejection_reason = (
+            f"0/{n_placements} placements are available, first placement status: {rejection_reason}"
+        )
     if not variant.preempts:
-        return PlacedCycle(variant, info, refusal, error=False, attempt=first)
-    made = preempt_for_group(variant, state, info, pdb_tracker)
-    if isinstance(made, str):
-        return PlacedCycle(variant, info, f"{refusal}, {made}", error=False, attempt=first)
-    return PlacedCycle(variant, info, WAITING, error=False, attempt=first, preemption=made)
+        return PlacedCycle(variant, info, rejection_reason, error=False, attempt=first)
+    preemption = preempt_for_group(variant, state, info, pdb_tracker)
+    if isinstance(preemption, str):
+        return PlacedCycle(variant, info, f"{rejection_reason}, {preemption}", error=False, attempt=first)
+    return PlacedCycle(variant, info, WAITING, error=False, attempt=first, preemption=preemption)
 
 
 def preempt_for_group(
@@ -249,19 +259,23 @@ def preempt_for_group(
 
     def place(emptied: "State") -> Assignment:
         placements = generate(variant, state, info, everywhere)
-        found = (
+        attempts = (
             []
             if isinstance(placements, Status)
             else feasible_attempts(variant, emptied, info, placements, pdb_tracker)
         )
-        candidates = [Candidate(tried.placement, tried.assignment) for tried in found if not tried.error]
+        candidates = [
+            Candidate(candidate.placement, candidate.assignment)
+            for candidate in attempts
+            if not candidate.error
+        ]
         return variant.choose(emptied, info, candidates).assignment if candidates else {}
 
-    return make_room(variant, state, info, pdb_tracker, place)
+    return find_victims(variant, state, info, pdb_tracker, place)
 
 
-def nominated_member(made: GroupPreemption, own: Cycle) -> Cycle:
+def nominated_member(preemption: GroupPreemption, member_cycle: Cycle) -> Cycle:
     """Turn a member's own cycle into its nomination."""
-    node, victims = made.assignment[own.pod], made.serves[own.pod]
-    chosen = NodeVictims(node, victims, len(made.violations.intersection(victims)))
-    return replace(own, outcome="nominated", node=node, preemption=Preemption(chosen))
+    node, victims = preemption.assignment[member_cycle.pod], preemption.victims_of[member_cycle.pod]
+    chosen = NodeVictims(node, victims, len(preemption.violations.intersection(victims)))
+    return replace(member_cycle, outcome="nominated", node=node, preemption=Preemption(chosen))

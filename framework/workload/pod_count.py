@@ -10,7 +10,7 @@ import numpy as np
 
 from ..cycle.runtime import framework_for
 from ..definitions import names
-from ..plugins.node_resources_fit import wanted_room
+from ..plugins.node_resources_fit import resource_demand
 from .interfaces import PlacementScorer
 from .placement import Assignment, Placement, PodGroupInfo
 
@@ -34,7 +34,7 @@ class PlacementPodCountScorer(PlacementScorer):
 
     def highest_score(self, state: "State", info: PodGroupInfo, placement: Placement) -> float:
         """Count the pods that fit before any member is placed."""
-        return float(most_fitting(self.cluster, state, info, placement))
+        return float(max_fitting(self.cluster, state, info, placement))
 
 
 def pods_fitting(
@@ -44,40 +44,45 @@ def pods_fitting(
 
     Nodes are judged by the filters that do not depend on where pods are, and by resources.
     """
-    like = max(info.pod_sets, key=len)[0]
-    nodes = np.flatnonzero(placement.nodes & framework_for(cluster, like).static_mask(like))
-    where = {int(n): k for k, n in enumerate(nodes)}
+    template = max(info.pod_sets, key=len)[0]
+    nodes = np.flatnonzero(placement.nodes & framework_for(cluster, template).static_mask(template))
+    position_of = {int(n): k for k, n in enumerate(nodes)}
     new: NDArray[Any] = np.zeros((len(cluster.resources), len(nodes)), dtype=cluster.dtype)
     count = np.zeros(len(nodes), dtype=np.int64)
     for i, n in assignment.items():
-        k = where.get(n)
+        k = position_of.get(n)
         if k is not None:
             new[:, k] += cluster.usage[i]
             count[k] += 1
-    wanted = wanted_room(cluster, like)
-    room = cluster.allowed_pods[nodes] - state.pod_count[nodes] - count
-    if wanted is None:  # only the group's size is a limit
-        room = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
-    for r, amount in enumerate(wanted or ()):
+    demand = resource_demand(cluster, template)
+    places = cluster.allowed_pods[nodes] - state.pod_count[nodes] - count
+    if demand is None:  # only the group's size is a limit
+        places = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
+    for r, amount in enumerate(demand or ()):
         if amount > 0:
             free = cluster.allocatable[r, nodes] - state.requested[r, nodes] - new[r]
-            room = np.minimum(room, free // amount)
-    return len(assignment) + int(np.maximum(room, 0).sum())
+            places = np.minimum(places, free // amount)
+    return len(assignment) + int(np.maximum(places, 0).sum())
 
 
-def most_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
+def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
     """Return an upper bound of `pods_fitting`.
 
     A pod that requests at least as much as the counted ones, and can use no other nodes, takes at least one
     of the free places. Any other pod may be additional.
     """
-    like = max(info.pod_sets, key=len)[0]
-    where = framework_for(cluster, like).static_mask(like)
-    asks = wanted_room(cluster, like)
+    template = max(info.pod_sets, key=len)[0]
+    eligible = framework_for(cluster, template).static_mask(template)
+    template_demand = resource_demand(cluster, template)
     on_top = 0
     for pod_set in info.pod_sets:
-        own = wanted_room(cluster, pod_set[0])
-        elsewhere = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~where & placement.nodes
-        if elsewhere.any() or own is None or asks is None or any(map(int.__lt__, own, asks)):
+        demand = resource_demand(cluster, pod_set[0])
+        elsewhere = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~eligible & placement.nodes
+        if (
+            elsewhere.any()
+            or demand is None
+            or template_demand is None
+            or any(map(int.__lt__, demand, template_demand))
+        ):
             on_top += len(pod_set)
     return pods_fitting(cluster, state, info, placement, {}) + on_top

@@ -52,7 +52,7 @@ class GroupPreemption:
         The most important first.
     violations : frozenset of int
         The victims that break a budget, by upstream's count.
-    serves : mapping
+    victims_of : mapping
         Member -> its victims. The first member on a node gets that node's victims, and the group's first
         member gets those on other nodes.
     """
@@ -60,7 +60,7 @@ class GroupPreemption:
     assignment: Mapping[int, int]
     victims: tuple[int, ...]
     violations: frozenset[int]
-    serves: Mapping[int, tuple[int, ...]]
+    victims_of: Mapping[int, tuple[int, ...]]
 
 
 def has_plugin(variant: WorkloadCycleVariant, info: PodGroupInfo) -> bool:
@@ -68,17 +68,17 @@ def has_plugin(variant: WorkloadCycleVariant, info: PodGroupInfo) -> bool:
     return variant.cluster.profile(info.pods[0]).preempts_for_groups
 
 
-def _never_apart(j: int, assignment: Assignment) -> bool:
+def _never_in_other_domain(j: int, assignment: Assignment) -> bool:
     return False
 
 
-def make_room(
+def find_victims(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
     pdb_tracker: "PdbTracker",
     place: Callable[["State"], Assignment],
-    apart: Callable[[int, Assignment], bool] = _never_apart,
+    in_other_domain: Callable[[int, Assignment], bool] = _never_in_other_domain,
 ) -> GroupPreemption | str:
     """Search for victims; return upstream's message if preemption cannot help.
 
@@ -88,7 +88,7 @@ def make_room(
         As for `placement_cycle.place_group`.
     place : callable
         From a state without the possible victims, the members that find a node there, with their nodes.
-    apart : callable
+    in_other_domain : callable
         Whether a running pod would keep a group that gains these members out of one domain, if it stayed.
     """
     cluster, pods = variant.cluster, variant.cluster.pods
@@ -102,33 +102,35 @@ def make_room(
         return f"pod group preemption: {NO_EVICTIONS}"
     priority = min(pods[i].priority for i in info.pods)
     running = np.flatnonzero(state.node_of >= 0).tolist()
-    every = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
-    if not every:
+    all_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
+    if not all_units:
         return f"pod group preemption: {NO_VICTIMS.message}"
-    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, pdb_tracker)
-    lower = [unit for unit in every if kept.isdisjoint(unit.pods)]
+    protected_pods = protected(
+        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
+    )
+    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
     trial = state.copy()
-    leaving = [j for unit in lower for j in unit.pods]
-    for j in leaving:
+    removed = [j for unit in lower for j in unit.pods]
+    for j in removed:
         trial.remove(j, devices=False)
     assignment = place(trial)
     if not assignment:
-        for j in (j for unit in every if unit not in lower for j in unit.pods):
+        for j in (j for unit in all_units if unit not in lower for j in unit.pods):
             trial.remove(j, devices=False)
-        helpful = bool(kept) and bool(place(trial))
-        why = guarded_by(cluster, kept) if helpful else NOT_HELPFUL
+        helpful = bool(protected_pods) and bool(place(trial))
+        why = guarded_by(cluster, protected_pods) if helpful else NOT_HELPFUL
         return f"pod group preemption: {why.message}"
-    breaking = violating(cluster, state, leaving, priority, pdb_tracker)
+    breaking = violating(cluster, state, removed, priority, pdb_tracker)
     reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
-    gone: set[int] = set()
+    evicted: set[int] = set()
     for unit in sorted(lower, key=lambda unit: breaking.isdisjoint(unit.pods)):
-        if any(apart(j, assignment) for j in unit.pods) or not reprieve.stay(unit.pods):
-            gone.update(unit.pods)
-    victims = tuple(j for j in leaving if j in gone)
+        if any(in_other_domain(j, assignment) for j in unit.pods) or not reprieve.try_reprieve(unit.pods):
+            evicted.update(unit.pods)
+    victims = tuple(j for j in removed if j in evicted)
     if not pdb_tracker.within_limits(victims):
         return f"pod group preemption: {LIMITED}"
-    serves = _serves(state, assignment, victims)
-    return GroupPreemption(assignment, victims, breaking & gone, serves)
+    victims_of = _victims_by_member(state, assignment, victims)
+    return GroupPreemption(assignment, victims, breaking & evicted, victims_of)
 
 
 class _Reprieve:
@@ -143,7 +145,7 @@ class _Reprieve:
         pdb_tracker: "PdbTracker",
     ) -> None:
         self._cluster = variant.cluster
-        self._ledger = pdb_tracker
+        self._pdb_tracker = pdb_tracker
         self._state = state
         self._trial = trial
         self._members = assignment
@@ -156,7 +158,7 @@ class _Reprieve:
             self._cluster.pods[i].terms == PodTerms()
         )
 
-    def stay(self, pods: Sequence[int]) -> bool:
+    def try_reprieve(self, pods: Sequence[int]) -> bool:
         """Reprieve pods that stay or leave together, if all members still fit."""
         nodes = {int(self._state.node_of[j]) for j in pods}
         near = self._local and all(self._cluster.pods[j].terms == PodTerms() for j in pods)
@@ -174,29 +176,29 @@ class _Reprieve:
     def _all_pass(self, members: list[int]) -> bool:
         """Whether members pass on their nodes, each with the earlier ones there, not the later ones."""
         trial = self._trial
-        there: list[int] = []
+        placed: list[int] = []
         for i in members:
             only = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
             only[self._members[i]] = True
             cycle = find_node(framework_for(self._cluster, i), trial, i, only)
             if cycle.outcome != "bound":
                 break
-            apply(trial, cycle, self._ledger)
-            there.append(i)
-        for i in reversed(there):
+            apply(trial, cycle, self._pdb_tracker)
+            placed.append(i)
+        for i in reversed(placed):
             trial.take_back(i)
-        return len(there) == len(members)
+        return len(placed) == len(members)
 
 
-def _serves(
+def _victims_by_member(
     state: "State", assignment: Mapping[int, int], victims: tuple[int, ...]
 ) -> dict[int, tuple[int, ...]]:
     first = next(iter(assignment))
-    at: dict[int, int] = {}
+    first_member_on: dict[int, int] = {}
     for i, n in assignment.items():
-        at.setdefault(n, i)
-    found: dict[int, tuple[int, ...]] = {i: () for i in assignment}
+        first_member_on.setdefault(n, i)
+    victims_of: dict[int, tuple[int, ...]] = {i: () for i in assignment}
     for j in victims:
-        i = at.get(int(state.node_of[j]), first)
-        found[i] = (*found[i], j)
-    return found
+        i = first_member_on.get(int(state.node_of[j]), first)
+        victims_of[i] = (*victims_of[i], j)
+    return victims_of

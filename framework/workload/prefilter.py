@@ -21,7 +21,7 @@ from ..dra.extended import mapped_resources
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
 from ..index.caches import Dependency, cached
-from ..plugins.node_resources_fit import wanted_room
+from ..plugins.node_resources_fit import resource_demand
 from .placement import Placement, PodGroupInfo
 
 if TYPE_CHECKING:
@@ -42,18 +42,18 @@ def devices_needed(cluster: "Cluster", state: "State", info: PodGroupInfo) -> in
     except ClaimProblem:
         return 0
     users = Counter(key for keys in claims for key in keys)
-    taken = state.claims.allocations
+    allocated = state.claims.allocations
     return min(
-        sum(_least(index.spec(key)) for key in keys if users[key] == 1 and key not in taken)
+        sum(_min_devices(index.spec(key)) for key in keys if users[key] == 1 and key not in allocated)
         for keys in claims
     )
 
 
-def _least(spec: ClaimSpec) -> int:
-    return sum(map(_least_of, spec.requests))
+def _min_devices(spec: ClaimSpec) -> int:
+    return sum(map(_min_request_devices, spec.requests))
 
 
-def _least_of(request: Request) -> int:
+def _min_request_devices(request: Request) -> int:
     return min((0 if w.admin else 1 if w.all_devices else w.count for w in request.alternatives), default=0)
 
 
@@ -69,27 +69,27 @@ def free_devices(cluster: "Cluster", state: "State") -> Ints | None:
     claims = state.claims
     if index is None or claims is None or any(device.shared for device in index.inventory.devices):
         return None
-    homes = _homes(cluster, index)
+    node_of = _node_of_devices(cluster, index)
     free = np.zeros(cluster.n_nodes + 1, dtype=np.int64)
-    for identity, home in homes.items():
+    for identity, node in node_of.items():
         if not claims.in_use(identity):
-            free[home] += 1
-    found: Ints = free[:-1] + free[-1]
-    return found
+            free[node] += 1
+    available: Ints = free[:-1] + free[-1]
+    return available
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, _index: None)
-def _homes(cluster: "Cluster", index: DeviceIndex) -> dict[int, int]:
+def _node_of_devices(cluster: "Cluster", index: DeviceIndex) -> dict[int, int]:
     """Return the node of each device, -1 if several nodes may reach it."""
-    homes: dict[int, int] = {}
+    node_of: dict[int, int] = {}
     for device in index.inventory.devices:
         name = device.slice.spec.node_name
-        home = cluster.node_index.get(name, -1) if name else -1
-        homes[device.identity] = home if homes.get(device.identity, home) == home else -1
-    return homes
+        node = cluster.node_index.get(name, -1) if name else -1
+        node_of[device.identity] = node if node_of.get(device.identity, node) == node else -1
+    return node_of
 
 
-class Room:
+class GroupCapacity:
     """The capacity available to a group in a state, ignoring other filters.
 
     Parameters
@@ -110,18 +110,18 @@ class Room:
         possible = np.zeros(cluster.n_nodes, dtype=np.bool_)
         for pod_set in self._info.pod_sets:
             possible |= framework_for(cluster, pod_set[0]).static_mask(pod_set[0])
-        room = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
+        places = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
         if not self._bounded:
-            room = np.where(possible, len(self._info.pods), 0)
+            places = np.where(possible, len(self._info.pods), 0)
         for r in self._rows:
-            least = min(wanted[r] for wanted in self._wanted)
-            if least > 0:
-                room = np.minimum(room, (cluster.allocatable[r] - state.requested[r]) // least)
+            minimum = min(demand[r] for demand in self._demands)
+            if minimum > 0:
+                places = np.minimum(places, (cluster.allocatable[r] - state.requested[r]) // minimum)
         if self._devices:
             free = free_devices(cluster, state)
             if free is not None:
-                room = np.minimum(room, free // self._devices)
-        return np.maximum(room, 0).astype(np.int64)
+                places = np.minimum(places, free // self._devices)
+        return np.maximum(places, 0).astype(np.int64)
 
     @cached_property
     def _rows(self) -> list[int]:
@@ -130,15 +130,15 @@ class Room:
         return [r for r, name in enumerate(self._cluster.resources) if name not in served]
 
     @cached_property
-    def _wanted(self) -> list[tuple[int, ...]]:
+    def _demands(self) -> list[tuple[int, ...]]:
         """The free capacity that each member needs, by resource; none if its profile ignores resources."""
         nothing = (0,) * len(self._cluster.resources)
-        return [wanted_room(self._cluster, i) or nothing for i in self._info.pods]
+        return [resource_demand(self._cluster, i) or nothing for i in self._info.pods]
 
     @cached_property
     def _bounded(self) -> bool:
         """Whether every member needs a pod slot."""
-        return all(wanted_room(self._cluster, i) is not None for i in self._info.pods)
+        return all(resource_demand(self._cluster, i) is not None for i in self._info.pods)
 
     @cached_property
     def _devices(self) -> int:
@@ -152,9 +152,9 @@ class Room:
         if int(self._per_node[nodes].sum()) < needed:
             return True
         for r in self._rows:
-            least = sum(sorted(wanted[r] for wanted in self._wanted)[:needed])
-            if least:
+            minimum = sum(sorted(demand[r] for demand in self._demands)[:needed])
+            if minimum:
                 free = cluster.allocatable[r, nodes] - state.requested[r, nodes]
-                if int(np.maximum(free, 0).sum()) < least:
+                if int(np.maximum(free, 0).sum()) < minimum:
                     return True
         return False

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from ..rules.groups import Group
 from .placement import Placement, PodGroupInfo
-from .pod_count import most_fitting, pods_fitting
+from .pod_count import max_fitting, pods_fitting
 from .variants import NOT_WHOLE, Candidate, Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class Proposal(WorkloadCycleVariant):
         return len(placements)
 
     def progress(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
-        """The words of 1.37 for a gang."""
+        """Return why a placement is infeasible; a gang gets the message of 1.37."""
         if info.group.min_count is None:
             return "" if scheduled == self.needed(info) else NOT_WHOLE
         return super().progress(info, scheduled, remaining)
@@ -45,25 +45,27 @@ class Proposal(WorkloadCycleVariant):
         ranks = [self.rank(state, info, candidate) for candidate in candidates]
         return candidates[ranks.index(max(ranks))]
 
-    def most(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
+    def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
         """Rank a placement as if every member were on its best-scoring node."""
-        held = 0
+        desired_met = 0
         if info.group.desired_count is not None:
-            held = self._held(info, most_fitting(self.cluster, state, info, placement))
+            desired_met = self._desired_met(info, max_fitting(self.cluster, state, info, placement))
         total = 0.0
         for scorer in self.scorers:
             total += scorer.weight * scorer.highest_score(state, info, placement)
-        return len(info.pods), held, total
+        return len(info.pods), desired_met, total
 
     def rank(self, state: "State", info: PodGroupInfo, candidate: Candidate) -> Rank:
         """Rank by the members taken, the desired ones held, and the sum of scores."""
         placement, assignment = candidate.placement, candidate.assignment
-        held = 0
+        desired_met = 0
         if info.group.desired_count is not None:
-            held = self._held(info, pods_fitting(self.cluster, state, info, placement, assignment))
+            desired_met = self._desired_met(
+                info, pods_fitting(self.cluster, state, info, placement, assignment)
+            )
         (total,) = self.totals(state, info, (candidate,))
-        return len(assignment), held, total
+        return len(assignment), desired_met, total
 
-    def _held(self, info: PodGroupInfo, fitting: int) -> int:
+    def _desired_met(self, info: PodGroupInfo, fitting: int) -> int:
         """Return how many of the expected members a placement holds or has capacity for."""
         return min(info.group.desired_count or 0, len(info.scheduled) + fitting)

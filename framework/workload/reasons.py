@@ -44,15 +44,15 @@ def reasons_of_group(
 
 
 def _reason(cluster: "Cluster", cycle: GroupCycle, member: Member) -> Reason:
-    own, message = member.cycle, member.message
-    if own.error:
-        return own.error, (names.GANG_SCHEDULING,)
+    member_cycle, message = member.cycle, member.message
+    if member_cycle.error:
+        return member_cycle.error, (names.GANG_SCHEDULING,)
     if member.of_group:
         generators = cycle.variant.generators if cycle.constrained else ()
         return message, (names.GANG_SCHEDULING, *(generator.name for generator in generators))
-    result = own.result
+    result = member_cycle.result
     if result is None:
         return message, ()
-    rejectors = result.plugins_in(own.within)
-    profile = framework_for(cluster, own.pod).profile
+    rejectors = result.plugins_in(member_cycle.within)
+    profile = framework_for(cluster, member_cycle.pod).profile
     return message, tuple(name for name in profile.rejectors if name in rejectors)

@@ -37,12 +37,12 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
             r = cluster.resource_index[item.name]
             if r > EPHEMERAL_STORAGE and not any(cluster.pods[i].score_request[r] for i in assignment):
                 continue
-            offered = int(cluster.allocatable[r, nodes].sum())
-            if offered <= 0:
+            allocatable = int(cluster.allocatable[r, nodes].sum())
+            if allocatable <= 0:
                 continue
-            sums = state.nonzero[r] if r in (CPU, MEMORY) else state.requested[r]
-            asked = int(sums[nodes].sum()) + sum(cluster.pods[i].score_request[r] for i in assignment)
-            points += item.weight * (min(asked, offered) * MAX_NODE_SCORE // offered)
+            usage = state.nonzero[r] if r in (CPU, MEMORY) else state.requested[r]
+            requested = int(usage[nodes].sum()) + sum(cluster.pods[i].score_request[r] for i in assignment)
+            points += item.weight * (min(requested, allocatable) * MAX_NODE_SCORE // allocatable)
             weights += item.weight
         return points // weights if weights else 0
 
@@ -60,5 +60,5 @@ class PodGroupPodsCount(PlacementScorer):
 
     def normalize_scores(self, scores: Sequence[float]) -> Sequence[float]:
         """Let the highest count be 100."""
-        most = int(max(scores))
-        return [int(score) * MAX_NODE_SCORE // most for score in scores]
+        highest = int(max(scores))
+        return [int(score) * MAX_NODE_SCORE // highest for score in scores]

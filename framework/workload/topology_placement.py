@@ -29,32 +29,32 @@ class TopologyPlacement(PlacementGenerator):
         self, state: "State", info: PodGroupInfo, parents: Sequence[Placement]
     ) -> Sequence[Placement] | Status:
         """Divide the parents by each key, domains in the order of their names."""
-        found = parents
+        placements = parents
         for key in info.group.topology_keys:
             pinned = self._pinned(state, info, key)
             if isinstance(pinned, Status):
                 return pinned
             domains = self.cluster.domains(key)
             numbers = {domains.numbers[pinned]} if pinned is not None else None
-            found = [part for parent in found for part in _divide(parent, domains, numbers)]
-        if not found:
-            return Status(Code.UNSCHEDULABLE, self.name, (self.nowhere(info),))
-        return found
+            placements = [part for parent in placements for part in _divide(parent, domains, numbers)]
+        if not placements:
+            return Status(Code.UNSCHEDULABLE, self.name, (self.no_placement_message(info),))
+        return placements
 
-    def nowhere(self, info: PodGroupInfo) -> str:
+    def no_placement_message(self, info: PodGroupInfo) -> str:
         """Report that there is no placement."""
         return f"no placement: no node has the labels {', '.join(info.group.topology_keys)}"
 
     def _pinned(self, state: "State", info: PodGroupInfo, key: str) -> str | Status | None:
         """Return the domain that members occupy: None if none is placed, an error if it is not unique."""
         domains = self.cluster.domains(key)
-        taken = pinned_domains(self.cluster, state, info.group, key)
-        if not taken:
+        occupied = pinned_domains(self.cluster, state, info.group, key)
+        if not occupied:
             return None
-        if OFF_KEY in taken:
+        if OFF_KEY in occupied:
             astray = next(i for i in info.scheduled if domains.ids[state.node_of[i]] == OFF_KEY)
             return self._undecided(f"no topology domain found for pod {self.cluster.pods[astray].key}")
-        values = sorted(domains.values[d] for d in taken)
+        values = sorted(domains.values[d] for d in occupied)
         if len(values) > 1:
             return self._undecided(f"more than 1 domain found for pod group: {', '.join(values)}")
         return values[0]

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def opening(cluster: "Cluster") -> State:
+def initial_state(cluster: "Cluster") -> State:
     """Return the state at the start of a pass, in which queued pods keep their input nominations."""
     state = State.initial(cluster, nominations=True)
     for group in groups(cluster):
@@ -49,11 +49,11 @@ def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Ite
     first : bool
         Whether no pod was tried before: members that are being deleted stay in the queue until popped.
     """
-    every = groups(cluster)
-    if not every:
+    all_groups = groups(cluster)
+    if not all_groups:
         yield from pods
         return
-    deleted = [i for group in every for i in group.deleted] if first else []
+    deleted = [i for group in all_groups for i in group.deleted] if first else []
     queue = sorted((*pods, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i)) if deleted else pods
     done: set[int] = set()
     for i in queue:

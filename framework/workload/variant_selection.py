@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
 def variant_for(cluster: "Cluster", i: int) -> WorkloadCycleVariant:
-    """Return the text of the workload cycle that pod i's profile follows."""
+    """Return the workload cycle variant of pod i's profile."""
     scheduler = cluster.pods[i].scheduler
     return _make(cluster, scheduler)
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
 def variant_of_trees(cluster: "Cluster", i: int) -> V1_37:
-    """Return the text by which a tree of groups with pod i is scheduled: only that of 1.37 knows trees."""
+    """Return the variant that schedules pod i's tree of groups; only 1.37 supports trees."""
     scheduler = cluster.pods[i].scheduler
     return _v1_37(cluster, scheduler)
 
@@ -70,6 +70,6 @@ def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:
 
 
 def _percentage(cluster: "Cluster", scheduler: str) -> int:
-    own = cluster.profiles[scheduler].configured.percentage_of_placements_to_score
+    of_profile = cluster.profiles[scheduler].configured.percentage_of_placements_to_score
     configuration = cluster.snapshot.configuration or KubeSchedulerConfiguration()
-    return configuration.percentage_of_placements_to_score if own is None else own
+    return configuration.percentage_of_placements_to_score if of_profile is None else of_profile

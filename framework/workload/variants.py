@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 NOT_WHOLE = "pod group is unschedulable"
-NOBODY = "no pods were schedulable"
+NONE_SCHEDULABLE = "no pods were schedulable"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -70,7 +70,7 @@ class WorkloadCycleVariant(ABC):
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
         """Return the best of at least one feasible placement, given in the order of their names."""
 
-    def most(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
+    def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
         """Return an upper bound on the rank of a placement's assignments, if `choose` uses ranks."""
         return (inf,)
 
@@ -93,21 +93,21 @@ class WorkloadCycleVariant(ABC):
         remaining : int
             Members that are still to be tried.
         """
-        refusal = infeasible(self.needed(info), scheduled, remaining)
-        if refusal:
-            return refusal
-        return NOBODY if not remaining and scheduled == len(info.scheduled) else ""
+        rejection_reason = infeasible(self.needed(info), scheduled, remaining)
+        if rejection_reason:
+            return rejection_reason
+        return NONE_SCHEDULABLE if not remaining and scheduled == len(info.scheduled) else ""
 
     def scores(
         self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]
     ) -> list[dict[str, float]]:
         """Return the normalised and weighted scores of each candidate, by plugin."""
-        found: list[dict[str, float]] = [{} for _ in candidates]
+        by_candidate: list[dict[str, float]] = [{} for _ in candidates]
         for scorer in self.scorers:
             raw = [scorer.score_placement(state, info, c.placement, c.assignment) for c in candidates]
-            for scores, score in zip(found, scorer.normalize_scores(raw), strict=True):
+            for scores, score in zip(by_candidate, scorer.normalize_scores(raw), strict=True):
                 scores[scorer.name] = scorer.weight * score
-        return found
+        return by_candidate
 
     def totals(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> list[float]:
         """Return the weighted sum of the scores of each candidate."""

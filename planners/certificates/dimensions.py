@@ -18,7 +18,7 @@ from ...framework.dra.extended import offered, requested
 from ...framework.dra.index import DeviceIndex, device_index
 from ...framework.dra.pod_claims import ClaimProblem
 from ...framework.index.ports import conflict
-from ...framework.plugins.node_resources_fit import wanted_room
+from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.state.state import State
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
 
@@ -70,7 +70,7 @@ def _filtered(cluster: Cluster, plugin: str) -> list[int]:
 def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
     amounts, slots = cluster.usage.copy(), _zeros(len(cluster.pods)) + 1
     for i in cluster.pending:
-        wanted = wanted_room(cluster, i)
+        wanted = resource_demand(cluster, i)
         amounts[i], slots[i] = np.minimum(amounts[i], wanted or 0), wanted is not None
         for name in requested(cluster, i):  # devices serve it on nodes that do not offer it
             amounts[i, cluster.resource_index[name]] *= bool(offered(cluster, name).all())
@@ -99,7 +99,7 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
     for driver, limits in sorted(attachments.limits.items()):
         amount = _zeros(len(cluster.pods))
         for i in _filtered(cluster, names.NODE_VOLUME_LIMITS):
-            own = attachments.brought(i).own
+            own = attachments.of_pod(i).exclusive
             amount[i] = sum(
                 n for name, plugin, n in own if name == driver and attachments.counts(plugin).all()
             )

@@ -14,12 +14,12 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
-from ...framework.rules.eviction_limits import spared
+from ...framework.rules.eviction_limits import never_evict_mask
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import groups
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
-from ...framework.rules.victim_levels import belonging_level
+from ...framework.rules.victim_levels import charged_level
 from ...models import tiers
 from ...models.certificate import RELAXATION
 from .dimensions import dimensions
@@ -113,7 +113,7 @@ class Relaxation(Program):
 
     def _victims(self, version: int) -> list[int]:
         """Return the running pods that some pending pod could preempt."""
-        cluster, pods, kept = self.cluster, self.cluster.pods, spared(self.cluster)
+        cluster, pods, kept = self.cluster, self.cluster.pods, never_evict_mask(self.cluster)
         strongest = np.full(cluster.n_nodes, -(2**40))
         for kind in self.kinds:
             if pods[kind.pod].preempts:
@@ -199,8 +199,8 @@ class Relaxation(Program):
         drawn: dict[str, Counter[int]] = defaultdict(Counter)
         for members in equivalent.values():
             info, size, own = pods[members[0]], len(members), [every[b] for b in charged[members[0]]]
-            level = belonging_level(cluster.levels, info.priority)
-            breaking = belonging_level(cluster.levels, info.priority, info.guard) if own else None
+            level = charged_level(cluster.levels, info.priority)
+            breaking = charged_level(cluster.levels, info.priority, info.guard) if own else None
             uppers = [min((max(0, b.allowed) for b in own), default=size), *[size] * (breaking is not None)]
             variables = self.block(f"evicted[{info.key}]", size, uppers)
             self.evicted.update(dict.fromkeys(members, variables))

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.index import claim_keys
 from ...framework.rules.budgets import budgets_of
-from ...framework.rules.eviction_limits import spared
+from ...framework.rules.eviction_limits import never_evict_mask
 from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Leave, Mark, Move
 from ...framework.state.state import State
@@ -60,7 +60,7 @@ class GivenOrder:
     def _victims(self, pod: int, earlier: set[int], running: bool) -> set[int]:
         """Remove all candidates, then reprieve them in kube-scheduler's order: PDB violations first."""
         cluster, pods, node = self._cluster, self._cluster.pods, self.stuck[pod]
-        kept = spared(cluster)
+        kept = never_evict_mask(cluster)
         candidates = [
             v
             for v in self.state.pods_on(node)

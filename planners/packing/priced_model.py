@@ -185,7 +185,7 @@ class PricedModel:
     def _admitted(self) -> list[PodClass]:
         """The classes with a pod that is pending in the input."""
         problem = self.problem
-        leavers = leavers_of(problem)
+        leavers = movable_by_class(problem)
         return [
             c
             for c in problem.classes
@@ -320,7 +320,7 @@ class PricedModel:
             absence.append(tuple((t, amounts[name]) for name, t in position.items() if amounts.get(name)))
         evictions: list[Cost] = [()] * len(problem.victims)
         moves = ((position[tiers.MOVES], 1),) if tiers.MOVES in position else ()
-        for index, victims in leavers_of(problem).items():
+        for index, victims in movable_by_class(problem).items():
             for v in victims:
                 evictions[v.index] = (*absence[index], *moves)
         # The engines reserve the last tier for soft constraints.

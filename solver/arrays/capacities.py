@@ -20,7 +20,7 @@ from ...encoders.volume_binding import open_claims
 from ...framework.definitions import names
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
 from ...framework.volumes.provisioning import provisioning
-from ...framework.volumes.unbound_volumes import Wish, offers_of
+from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
 from ...models.checkpoints import checked
 
 if TYPE_CHECKING:
@@ -97,7 +97,7 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
     for driver, limits in attachments.limits.items():
         demand = [0] * len(problem.classes)
         for cls in checked(problem.asking(names.NODE_VOLUME_LIMITS, problem.classes)):
-            for own_driver, plugin, count in attachments.brought(cls.pod).own:
+            for own_driver, plugin, count in attachments.of_pod(cls.pod).exclusive:
                 if own_driver == driver and attachments.counts(plugin).all():
                     demand[cls.index] += count
         if any(demand):
@@ -109,19 +109,21 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
 def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each set of available PersistentVolumes that claims need and cannot provision."""
     cluster = problem.cluster
-    claims: dict[Wish, Counter[int]] = {}
+    claims: dict[VolumeRequirements, Counter[int]] = {}
     for cls in checked(problem.classes):
         for claim in open_claims(problem, cls):
-            if not claim.shared and provisioning(cluster, claim.wish).all():
-                claims.setdefault(claim.wish, Counter())[cls.index] += 1
+            if not claim.shared and provisioning(cluster, claim.requirements).all():
+                claims.setdefault(claim.requirements, Counter())[cls.index] += 1
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}  # by pairs of a volume and its group
     for wish, counts in claims.items():
-        volumes = frozenset((v, g) for g, members in offers_of(cluster).groups(wish).items() for v in members)
+        volumes = frozenset(
+            (v, g) for g, members in unbound_volumes_of(cluster).groups(wish).items() for v in members
+        )
         demands.setdefault(volumes, Counter()).update(counts)
     for volumes in demands:
         free = np.zeros(cluster.n_nodes, dtype=np.int64)
         for group, count in Counter(group for _, group in volumes).items():
-            free += count * offers_of(cluster).masks[group]
+            free += count * unbound_volumes_of(cluster).masks[group]
         demand = sum((counts for subset, counts in demands.items() if subset <= volumes), Counter[int]())
         yield _Dimension(free, [demand[c.index] for c in problem.classes], [0] * len(problem.victims))
 

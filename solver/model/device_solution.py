@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ChoiceSolution:
-    """The counts of one choice: pods by (value, request, rank), devices in the order of `ClaimAssignment.taken`."""
+    """The counts of one assignment: pods by (value, request, rank), devices as in its `device_counts`."""
 
     choice: ClaimAssignment
     pods: Mapping[tuple[Any, int, int], int]

@@ -24,7 +24,7 @@ from ...framework.rules.eviction_limits import broken_limits
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import groups
 from ...framework.rules.spread import fallen_back_constraints
-from ...framework.rules.victim_levels import belonging_level, victim_priorities
+from ...framework.rules.victim_levels import charged_level, victim_priorities
 from ...framework.state.moves import Mark
 from ...framework.state.state import State
 from ...models import tiers
@@ -188,9 +188,9 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
 def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
     """Return the tiers that count a victim; a guarded violation counts if its guard is reached."""
     levels, priority, guard = cluster.levels, cluster.pods[victim].priority, cluster.pods[victim].guard
-    level = belonging_level(levels, priority, guard if violates else None)
+    level = charged_level(levels, priority, guard if violates else None)
     if level is None:  # its guard is above the whole queue: no plan, valued for what it is without the guard
-        level = belonging_level(levels, priority)
+        level = charged_level(levels, priority)
     if level is None:
         return Counter()
     return Counter([tiers.evicted(level, priority), *([tiers.violations(level)] if violates else ())])

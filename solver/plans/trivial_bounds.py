@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.preferences import most_points
+from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def trivial_bound(cluster: Cluster, name: str) -> int:
     """Return a tier's trivial bound: all pending pods, the maximum score, or zero cost."""
     if name == tiers.SCORES:
-        return most_points(cluster)
+        return max_points(cluster)
     if name == tiers.KEPT:
         return len(cluster.kept.intersection(cluster.pending))
     if name == tiers.ASKED:

@@ -18,7 +18,7 @@ from ...framework.definitions.status import Status
 from ...framework.dra.ranks import first_available_ranks
 from ...framework.planning.measures.group_rules import nodes_for_member
 from ...framework.planning.measures.soft_constraints import has_soft_constraints
-from ...framework.rules.affinity_groups import groups_about
+from ...framework.rules.affinity_groups import matching_term_groups
 from ...framework.rules.composites import above
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import group_of
@@ -231,7 +231,7 @@ class _Relocation:
         cluster = self._cluster
         allowed = nodes_for_member(cluster, self._state, pod)
         keys = [constraint.topology_key for constraint in fallen_back_constraints(cluster, pod)]
-        keys += [terms.term.topology_key for terms in groups_about(cluster, "required_affinity", pod)]
+        keys += [terms.term.topology_key for terms in matching_term_groups(cluster, "required_affinity", pod)]
         if (group := group_of(cluster, pod)) is not None:
             keys += [
                 key for g in (group, *above(cluster, group)) for key in g.topology_keys + g.preferred_keys

@@ -13,7 +13,7 @@ from ...encoders.build import build_problem
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.dra.extended import requested
-from ...framework.plugins.node_resources_fit import wanted_room
+from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Deallocate
 from ...framework.state.state import NO_ALLOCATIONS, State
@@ -140,7 +140,7 @@ class _NodeCheck:
         """Whether the victim's node has the resources for it and for the new pods."""
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
-        wanted = (wanted_room(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
+        wanted = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
         totals = map(sum, zip(*filter(None, wanted), strict=True))
         return all(total <= max(left, 0) for total, left in zip(totals, free.tolist(), strict=False))
 

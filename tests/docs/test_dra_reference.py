@@ -27,4 +27,4 @@ def test_texts_are_those_of_the_code():
     )
     assert all(f"`{text}`" in TEXT for text in said)
     assert f"{MAX_STEPS:,}" in TEXT
-    assert f"{dynamic_resources.MOST_CONSUMERS} pods" in TEXT
+    assert f"{dynamic_resources.MAX_CONSUMERS} pods" in TEXT

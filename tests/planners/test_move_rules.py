@@ -170,7 +170,7 @@ def test_a_node_that_gets_a_pending_pod_is_not_freed():
 
 def problem_of(*objects):
     found = move_round(cluster(*NODES, *objects), MoveWishes(goal="free-nodes"))
-    return build_problem(found.cluster, move_spec=found.mobility)
+    return build_problem(found.cluster, mobility=found.mobility)
 
 
 def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch):

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...cycle.runtime import framework_for
-from ...plugins.node_resources_fit import wanted_room
+from ...plugins.node_resources_fit import resource_demand
 from ...rules.groups import groups
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def domain_nodes(cluster: Cluster, group: Group, node: int) -> Bools:
 
 def spare_places(cluster: Cluster, state: State, i: int) -> Ints:
     """Return how many more pods like pod i fit on each node; int64[N]."""
-    demand = wanted_room(cluster, i)
+    demand = resource_demand(cluster, i)
     places = np.maximum(cluster.allowed_pods - state.pod_count, 0)
     if demand is None:
         places = np.full(cluster.n_nodes, UNLIMITED_PODS, dtype=np.int64)

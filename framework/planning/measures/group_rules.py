@@ -20,9 +20,9 @@ from ...rules.groups import Group, group_of, groups
 from ...workload.composite_rules import (
     faults_of_composite,
     faults_of_domains,
+    final_nodes,
     nodes_above,
     nodes_in_domains,
-    standing,
     title,
 )
 
@@ -59,7 +59,9 @@ def faults_of_groups(
     for group in partly_evicted(cluster, evicted):
         evicted_pod = next(cluster.pods[i].key for i in group.unit if i in evicted)
         remaining_pod = next(cluster.pods[i].key for i in group.unit if i not in evicted)
-        yield f"{title(group)} must be evicted as a whole: {evicted_pod} is evicted but {remaining_pod} is not"
+        yield (
+            f"{title(group)} must be evicted as a whole: {evicted_pod} is evicted but {remaining_pod} is not"
+        )
 
 
 def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
@@ -114,7 +116,7 @@ def _faults(
     atomic_group = evicted_with(cluster, group)
     if atomic_group is not None and not evicted.isdisjoint(atomic_group.unit):
         yield f"{cluster.pods[new[0]].key} is placed, and its {title(atomic_group)} is evicted"
-    member_nodes = standing(cluster, group, placed, evicted)
+    member_nodes = final_nodes(cluster, group, placed, evicted)
     if len(member_nodes) < group.quorum:
         yield f"gang {group.key} has only {len(member_nodes)} of {group.quorum} members"
     yield from faults_of_domains(cluster, group, member_nodes)

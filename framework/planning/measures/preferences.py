@@ -73,7 +73,7 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
     )
 
 
-def most_points(cluster: Cluster) -> int:
+def max_points(cluster: Cluster) -> int:
     """Return an upper bound of `soft_points`: each queued pod on its best node, all preferences met."""
     total = 0
     for i in cluster.pending:
@@ -87,12 +87,12 @@ def most_points(cluster: Cluster) -> int:
 def static_points(cluster: Cluster, i: int) -> Ints:
     """Points of the criteria that look at nodes alone: int64[N], shared."""
     framework = framework_for(cluster, i)
-    every = np.arange(cluster.n_nodes, dtype=np.int64)
+    all_nodes = np.arange(cluster.n_nodes, dtype=np.int64)
     points = np.zeros(cluster.n_nodes, dtype=np.int64)
     for name, factor in _STATIC_POINTS.items():
         weight = plugin_weight(cluster, i, name)
         if weight:
-            points += factor * weight * framework.raw_score(name, i, every)
+            points += factor * weight * framework.raw_score(name, i, all_nodes)
     return points
 
 
@@ -115,10 +115,10 @@ def schedule_anyway(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
 
 
 def _by_weight(cluster: Cluster, placed: Mapping[int, int], plugin: str) -> dict[int, dict[int, int]]:
-    found: dict[int, dict[int, int]] = {}
+    grouped: dict[int, dict[int, int]] = {}
     for i, node in placed.items():
-        found.setdefault(plugin_weight(cluster, i, plugin), {})[i] = node
-    return found
+        grouped.setdefault(plugin_weight(cluster, i, plugin), {})[i] = node
+    return grouped
 
 
 def _matching_in(cluster: Cluster, end: State, term: AffinityTerm, domain: int) -> int:

@@ -83,11 +83,13 @@ def excess(
             groups.setdefault(group_key(cluster, i, constraint), ([], constraint))[0].append(i)
     total = 0
     for carriers, constraint in groups.values():
-        now = domain_counts(cluster, end, carriers[0], constraint)
-        received = {int(now.domain_of[placed[i]]) for i in carriers} - {-1}
-        total += sum(max(0, now.counts.get(d, 0) - now.minimum - constraint.max_skew) for d in received)
+        counts_now = domain_counts(cluster, end, carriers[0], constraint)
+        received = {int(counts_now.domain_of[placed[i]]) for i in carriers} - {-1}
         total += sum(
-            price_without_key(cluster, i, constraint) for i in carriers if now.domain_of[placed[i]] < 0
+            max(0, counts_now.counts.get(d, 0) - counts_now.minimum - constraint.max_skew) for d in received
+        )
+        total += sum(
+            price_without_key(cluster, i, constraint) for i in carriers if counts_now.domain_of[placed[i]] < 0
         )
     return total
 
@@ -107,8 +109,10 @@ def total_excess(cluster: Cluster, state: State) -> int:
     """Sum, over the `running_constraints` and their domains, the pods beyond the minimum plus maxSkew."""
     total = 0
     for pod, constraint in running_constraints(cluster):
-        now = domain_counts(cluster, state, pod, constraint)
-        total += sum(max(0, count - now.minimum - constraint.max_skew) for count in now.counts.values())
+        counts_now = domain_counts(cluster, state, pod, constraint)
+        total += sum(
+            max(0, count - counts_now.minimum - constraint.max_skew) for count in counts_now.counts.values()
+        )
     return total
 
 

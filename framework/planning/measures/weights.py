@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ....models.kubernetes.resource_api import DeviceRequest
     from ...index.cluster import Cluster
 
-MOST_WEIGHT: Final = 2**31 - 1
+MAX_WEIGHT: Final = 2**31 - 1
 _ANNOTATION: Final = "annotation:"
 
 
@@ -49,13 +49,13 @@ def weights_of(cluster: Cluster) -> Weights:
 
 def placed_weight(cluster: Cluster, placed: Collection[int]) -> Counter[str]:
     """Return the value of each weight tier if these pods are placed."""
-    weights, found = weights_of(cluster), Counter[str]()
+    weights, totals = weights_of(cluster), Counter[str]()
     if weights.of_pod:
         for i in placed:
-            found[tiers.weight(cluster.pods[i].priority)] += weights.of_pod.get(i, 0)
-        among = set(placed)
-        found.update(gang.tier for gang in weights.gangs if not among.isdisjoint(gang.members))
-    return found
+            totals[tiers.weight(cluster.pods[i].priority)] += weights.of_pod.get(i, 0)
+        placed_set = set(placed)
+        totals.update(gang.tier for gang in weights.gangs if not placed_set.isdisjoint(gang.members))
+    return totals
 
 
 def _weights(cluster: Cluster) -> Weights:
@@ -69,8 +69,8 @@ def _weights(cluster: Cluster) -> Weights:
         if by.startswith(_ANNOTATION)
         else _by_resource(cluster, by)
     )
-    if (total := sum(of_pod.values())) > MOST_WEIGHT:
-        raise KubestowError(f"weight by {by}: the weights add up to {total}; the maximum is {MOST_WEIGHT}")
+    if (total := sum(of_pod.values())) > MAX_WEIGHT:
+        raise KubestowError(f"weight by {by}: the weights add up to {total}; the maximum is {MAX_WEIGHT}")
     return Weights(of_pod)
 
 
@@ -92,8 +92,8 @@ def _by_resource(cluster: Cluster, name: str) -> dict[int, int]:
             return _by_device_class(cluster, name)
         if any(name in node.status.allocatable for node in cluster.snapshot.nodes):
             return dict.fromkeys(cluster.pending, 0)
-        known = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
-        raise KubestowError(f"weight by {name!r}: no such resource; choose one of {known}")
+        choices = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
+        raise KubestowError(f"weight by {name!r}: no such resource; choose one of {choices}")
     unit = 2**20 if name in ("memory", "ephemeral-storage") or name.startswith("hugepages-") else 1
     return {i: -(-cluster.pods[i].request[cluster.resource_index[name]] // unit) for i in cluster.pending}
 
@@ -102,9 +102,9 @@ def _by_device_class(cluster: Cluster, name: str) -> dict[int, int]:
     """Count the devices of a class that each pod requests through claims and extended resources."""
     served = class_by_resource(cluster.snapshot.device_classes)
     columns = [r for resource, r in cluster.resource_index.items() if served.get(resource) == name]
-    found = {i: sum(cluster.pods[i].request[r] for r in columns) for i in cluster.pending}
+    weight_of = {i: sum(cluster.pods[i].request[r] for r in columns) for i in cluster.pending}
     if (index := device_index(cluster)) is None:
-        return found
+        return weight_of
     claims = PodClaims(index.claims, {g.key: g for g in cluster.snapshot.pod_groups if index.grouped})
     users = defaultdict(list)
     for i in cluster.pending:
@@ -118,8 +118,8 @@ def _by_device_class(cluster: Cluster, name: str) -> dict[int, int]:
                 cause = "the number of devices is not fixed" if count is None else "several pods share them"
                 problem = f"cannot weight by {name}: {cause}; weight by {_ANNOTATION}KEY instead"
                 raise InputError(cluster.snapshot.name, f"ResourceClaim {key}", "spec.devices", problem)
-            found[pods[0]] += count
-    return found
+            weight_of[pods[0]] += count
+    return weight_of
 
 
 def _device_count(request: DeviceRequest, name: str) -> int | None:
@@ -138,12 +138,12 @@ def _by_annotation(cluster: Cluster, key: str) -> dict[int, int]:
         raise KubestowError(
             f"weight by annotation {key!r}: no pod has it; check the key (snapshot files omit it)"
         )
-    found = {}
+    weight_of = {}
     for i in cluster.pending:
         pod = cluster.pods[i].pod
         text = pod.metadata.annotations.get(key, "1").strip()
         if not (text.isascii() and text.isdigit() and len(text) <= 10):
-            problem = f"must be an integer from 0 to {MOST_WEIGHT}, not {text[:40]!r}"
+            problem = f"must be an integer from 0 to {MAX_WEIGHT}, not {text[:40]!r}"
             raise InputError(cluster.snapshot.name, f"Pod {pod.key}", f"metadata.annotations[{key}]", problem)
-        found[i] = int(text)
-    return found
+        weight_of[i] = int(text)
+    return weight_of

@@ -11,7 +11,7 @@ from ...cycle.runtime import framework_for
 from ...rules.composites import above
 from ...rules.groups import Group, group_of, groups
 from ...rules.shared_volumes import merged_sets, volume_sharers
-from ...workload.composite_rules import nodes_in_domains, stands
+from ...workload.composite_rules import has_quorum, nodes_in_domains
 from .allowances import Allowances
 from .drain_spread import DrainSpread
 
@@ -145,5 +145,5 @@ class MoveRules:
             pod
             for pod in pods
             for group in self.groups_of(pod)
-            if not stands(group, {i: n for i in group.members if (n := int(state.node_of[i])) >= 0})
+            if not has_quorum(group, {i: n for i in group.members if (n := int(state.node_of[i])) >= 0})
         )

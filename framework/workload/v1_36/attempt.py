@@ -40,7 +40,7 @@ class Verdict(Enum):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Tried:
+class MemberAttempt:
     """One member in one placement.
 
     Attributes
@@ -61,7 +61,7 @@ class Tried:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Answer(ABC):
+class PlacementOutcome(ABC):
     """The known outcome of a group in a placement."""
 
     placement: Placement
@@ -84,27 +84,27 @@ class Answer(ABC):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Attempt(Answer):
+class SimulatedOutcome(PlacementOutcome):
     """The outcome of a group in a placement, member by member."""
 
-    tried: tuple[Tried, ...]
+    attempts: tuple[MemberAttempt, ...]
 
     @property
     def assignment(self) -> dict[int, int]:
         """The members that were assumed, with their nodes."""
-        return {t.cycle.pod: t.cycle.node for t in self.tried if t.permit is not None}
+        return {t.cycle.pod: t.cycle.node for t in self.attempts if t.permit is not None}
 
     @property
     def error(self) -> str:
         """The group's error; empty for none."""
         if self.verdict is not Verdict.ERROR:
             return ""
-        return f"failed to schedule other pod from a pod group: {self.tried[-1].cycle.error}"
+        return f"failed to schedule other pod from a pod group: {self.attempts[-1].cycle.error}"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Count(Answer):
-    """The outcome of a group in a placement, computed by counting (`Alike`)."""
+class CountedOutcome(PlacementOutcome):
+    """The outcome of a group in a placement, computed by counting (`EquivalentMembers`)."""
 
     members: tuple[int, ...]
 
@@ -114,7 +114,7 @@ class Count(Answer):
         return dict.fromkeys(self.members, -1)
 
 
-def take_off(state: "State", info: PodGroupInfo) -> "State":
+def with_members_in_flight(state: "State", info: PodGroupInfo) -> "State":
     """Return a copy of a state in which the group's members are in flight."""
     trial = state.copy()
     trial.fly((*info.pods, *info.group.deleted))
@@ -129,7 +129,7 @@ def walk(
     pdb_tracker: "PdbTracker",
     *,
     post: bool,
-) -> Iterator[Tried]:
+) -> Iterator[MemberAttempt]:
     """Try the members one after another and assume those that find a node.
 
     Each is given before it is assumed, so that its reasons can be read from the state.
@@ -146,25 +146,25 @@ def walk(
         Whether PostFilter runs.
     """
     cluster = variant.cluster
-    standing, pdb_tracker = len(info.scheduled), pdb_tracker.trial()
+    n_scheduled, pdb_tracker = len(info.scheduled), pdb_tracker.trial()
     failed: dict[int, tuple[int, int, Cycle]] = {}
     for i in info.pods:
         cls, moment = cluster.pods[i].cls, (trial.version, trial.nominations_version)
-        known = failed.get(cls)
-        if known is not None and known[:2] == moment and i not in trial.nominated:
-            cycle = replace(known[2], pod=i)
+        failure = failed.get(cls)
+        if failure is not None and failure[:2] == moment and i not in trial.nominated:
+            cycle = replace(failure[2], pod=i)
         else:
             cycle = _find(variant, trial, info, placement, pdb_tracker, i, post=post)
         if cycle.error or cycle.node < 0:
-            yield Tried(cycle, None)
+            yield MemberAttempt(cycle, None)
             if cycle.error:
                 return
             if i not in trial.nominated:
                 failed[cls] = (*moment, cycle)
             continue
-        standing += 1
+        n_scheduled += 1
         pdb_tracker.count(cycle.victims)
-        yield Tried(cycle, Permit.SUCCESS if standing >= info.group.quorum else Permit.WAIT)
+        yield MemberAttempt(cycle, Permit.SUCCESS if n_scheduled >= info.group.quorum else Permit.WAIT)
         for j in cleared_by(trial, cycle):
             trial.withdraw(j)
         trial.place(i, cycle.node, cycle.allocations)
@@ -190,7 +190,7 @@ def _find(
     return cycle
 
 
-def cleared_by(state: "State", cycle: Cycle, flying: Collection[int] = ()) -> list[int]:
+def cleared_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) -> list[int]:
     """Return the lower-priority pods that lose their nomination to a preempting member's node.
 
     Parameters
@@ -198,14 +198,14 @@ def cleared_by(state: "State", cycle: Cycle, flying: Collection[int] = ()) -> li
     state : State
     cycle : Cycle
         The member's.
-    flying : collection of int
+    in_flight : collection of int
         The group's members: in flight they are empty pods of priority 0.
     """
     if all(state.terminating[j] for j in cycle.victims):
         return []
     pods, i = state.cluster.pods, cycle.pod
-    there = (j for j in state.nominations.on(cycle.node) if j != i)
-    return [j for j in there if (0 if j in flying else pods[j].priority) < pods[i].priority]
+    nominees = (j for j in state.nominations.on(cycle.node) if j != i)
+    return [j for j in nominees if (0 if j in in_flight else pods[j].priority) < pods[i].priority]
 
 
 def attempt(
@@ -216,51 +216,51 @@ def attempt(
     pdb_tracker: "PdbTracker",
     *,
     post: bool,
-) -> Attempt:
+) -> SimulatedOutcome:
     """Run the algorithm in a placement, then restore the pods' placements."""
-    tried = tuple(walk(variant, trial, info, placement, pdb_tracker, post=post))
-    for member in reversed(tried):
+    attempts = tuple(walk(variant, trial, info, placement, pdb_tracker, post=post))
+    for member in reversed(attempts):
         if member.permit is not None:
             trial.take_back(member.cycle.pod)
     verdict, preempts = Verdict.UNSCHEDULABLE, False
-    for member in tried:
+    for member in attempts:
         preempts |= member.preempts
         if member.cycle.error:
             verdict = Verdict.ERROR
         elif member.permit is Permit.SUCCESS:
             verdict = Verdict.WAITING if preempts else Verdict.SUCCESS
-    return Attempt(placement, verdict, tried)
+    return SimulatedOutcome(placement, verdict, attempts)
 
 
-def takes_group(
+def group_fits(
     variant: "V1_36",
     trial: "State",
     info: PodGroupInfo,
     placement: Placement,
     pdb_tracker: "PdbTracker",
     *,
-    steady: bool,
+    error_free: bool,
 ) -> bool:
     """Whether a run without PostFilter succeeds; the pods' placements are restored afterwards.
 
     The run ends as soon as the answer is known: once too few members are left, or once Permit succeeds if no
-    member's cycle can end in an error (`steady`).
+    member's cycle can end in an error (`error_free`).
     """
     placed: list[int] = []
     permitted = False
     missing = info.group.quorum - len(info.scheduled)
-    left = len(info.pods)
+    n_remaining = len(info.pods)
     for member in walk(variant, trial, info, placement, pdb_tracker, post=False):
-        left -= 1
+        n_remaining -= 1
         if member.cycle.error:
             permitted = False
             break
         if member.permit is None:
-            if not permitted and len(placed) + left < missing:
+            if not permitted and len(placed) + n_remaining < missing:
                 break
             continue
         permitted |= member.permit is Permit.SUCCESS
-        if permitted and steady:
+        if permitted and error_free:
             break  # the member is not assumed yet
         placed.append(member.cycle.pod)
     for i in reversed(placed):
@@ -268,7 +268,7 @@ def takes_group(
     return permitted
 
 
-def is_steady(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
+def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
     """Whether no member's cycle can end in an error, wherever pods are."""
     return trial.claims is None and all(cannot_fail(variant, trial, i) for i, *_ in info.pod_sets)
 

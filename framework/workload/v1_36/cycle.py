@@ -14,11 +14,18 @@ import numpy as np
 from ...definitions.status import Code, Status
 from ..placement import Placement, PodGroupInfo
 from ..variants import Candidate
-from .attempt import Answer, Attempt, Count, Verdict, attempt, take_off
-from .equivalent_members import Alike
+from .attempt import (
+    CountedOutcome,
+    PlacementOutcome,
+    SimulatedOutcome,
+    Verdict,
+    attempt,
+    with_members_in_flight,
+)
+from .equivalent_members import EquivalentMembers
 from .messages import WAITING, unavailable
-from .outcome import Result, TriedCycle
-from .preemption import make_room
+from .outcome import ExhaustiveCycle, GroupResult
+from .preemption import find_victims
 
 if TYPE_CHECKING:
     from ...cycle.budget_ledger import PdbTracker
@@ -26,105 +33,113 @@ if TYPE_CHECKING:
     from .variant import V1_36
 
 
-def try_group(variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker") -> TriedCycle:
+def try_group(
+    variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
+) -> ExhaustiveCycle:
     """Try to place a group of which at least one member is to be placed; changes nothing."""
     placements = _generate(variant, state, info)
     if isinstance(placements, Status):
         if placements.code is Code.ERROR:
-            return TriedCycle(
-                variant=variant, info=info, refusal=placements.message, error=True, result=Result.ERROR
+            return ExhaustiveCycle(
+                variant=variant,
+                info=info,
+                rejection_reason=placements.message,
+                error=True,
+                result=GroupResult.ERROR,
             )
-        return _make_room(variant, state, info, pdb_tracker, placements.message, (), None)
-    trial = take_off(state, info)
+        return _preempt(variant, state, info, pdb_tracker, placements.message, (), None)
+    trial = with_members_in_flight(state, info)
     # A member that may preempt depends on more than capacity, and a single placement is tried member by
     # member anyway.
     counted = len(placements) > 1 and variant.ineligible(info)
-    alike = Alike.of(variant, trial, info) if counted else None
-    answers: list[Answer] = []
+    equivalent = EquivalentMembers.of(variant, trial, info) if counted else None
+    outcomes: list[PlacementOutcome] = []
     for placement in placements:
-        answer = _count(alike, trial, info, placement) or attempt(
+        outcome = _count(equivalent, trial, info, placement) or attempt(
             variant, trial, info, placement, pdb_tracker, post=True
         )
-        answers.append(answer)
-        if isinstance(answer, Attempt) and answer.verdict is Verdict.ERROR:
-            return TriedCycle(
+        outcomes.append(outcome)
+        if isinstance(outcome, SimulatedOutcome) and outcome.verdict is Verdict.ERROR:
+            return ExhaustiveCycle(
                 variant=variant,
                 info=info,
-                refusal=answer.error,
+                rejection_reason=outcome.error,
                 error=True,
-                result=Result.ERROR,
-                answers=tuple(answers),
-                chosen=answer,
+                result=GroupResult.ERROR,
+                placement_outcomes=tuple(outcomes),
+                chosen=outcome,
             )
-    feasible = [answer for answer in answers if answer.feasible]
-    best = answers[0]
+    feasible = [outcome for outcome in outcomes if outcome.feasible]
+    best = outcomes[0]
     if feasible:
-        candidates = [Candidate(answer.placement, answer.assignment) for answer in feasible]
+        candidates = [Candidate(outcome.placement, outcome.assignment) for outcome in feasible]
         best = feasible[candidates.index(variant.choose(state, info, candidates))]
     chosen = best
-    if not isinstance(chosen, Attempt):
+    if not isinstance(chosen, SimulatedOutcome):
         chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post=True)
     if not feasible:
         text = unavailable(variant, len(placements))
-        return _make_room(variant, state, info, pdb_tracker, text, tuple(answers), chosen)
+        return _preempt(variant, state, info, pdb_tracker, text, tuple(outcomes), chosen)
     waits = chosen.verdict is Verdict.WAITING
-    result, text = (Result.WAITING, WAITING) if waits else (Result.SCHEDULED, "")
-    return TriedCycle(
+    result, text = (GroupResult.WAITING, WAITING) if waits else (GroupResult.SCHEDULED, "")
+    return ExhaustiveCycle(
         variant=variant,
         info=info,
-        refusal=text,
+        rejection_reason=text,
         error=False,
         result=result,
-        answers=tuple(answers),
+        placement_outcomes=tuple(outcomes),
         chosen=chosen,
     )
 
 
-def _count(alike: Alike | None, trial: "State", info: PodGroupInfo, placement: Placement) -> Count | None:
+def _count(
+    equivalent: EquivalentMembers | None, trial: "State", info: PodGroupInfo, placement: Placement
+) -> CountedOutcome | None:
     """Count the members that find a node in a placement; None if they have to be tried."""
-    found = None if alike is None else alike.count(trial, placement.nodes)
-    if alike is None or found is None:
+    n_fitting = None if equivalent is None else equivalent.count(trial, placement.nodes)
+    if equivalent is None or n_fitting is None:
         return None
-    verdict = Verdict.SUCCESS if alike.enough(found) else Verdict.UNSCHEDULABLE
-    return Count(placement, verdict, info.pods[:found])
+    verdict = Verdict.SUCCESS if equivalent.enough(n_fitting) else Verdict.UNSCHEDULABLE
+    return CountedOutcome(placement, verdict, info.pods[:n_fitting])
 
 
 def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
     """Return the placements by their names; a status if there is none."""
-    found: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
+    placements: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
     for generator in variant.generators if variant.by_placement else ():
-        parts = generator.generate_placements(state, info, found)
+        parts = generator.generate_placements(state, info, placements)
         if isinstance(parts, Status):
             return parts
-        found = parts
-    return found
+        placements = parts
+    return placements
 
 
-def _make_room(
+def _preempt(
     variant: "V1_36",
     state: "State",
     info: PodGroupInfo,
     pdb_tracker: "PdbTracker",
     text: str,
-    answers: tuple[Answer, ...],
-    chosen: Attempt | None,
-) -> TriedCycle:
+    outcomes: tuple[PlacementOutcome, ...],
+    chosen: SimulatedOutcome | None,
+) -> ExhaustiveCycle:
     """Search for victims for the group as a whole, if that is enabled."""
-    room = make_room(variant, state, info, pdb_tracker) if variant.preempts_as_one else None
-    result = Result.UNSCHEDULABLE
-    if room is not None and room.code is Code.SUCCESS:
-        result = Result.WAITING
-    elif room is not None and room.code is Code.ERROR:
-        result, text = Result.ERROR, room.message
-    elif room is not None:
-        text = f"{text}, {room.message}"
-    return TriedCycle(
+    preemption = find_victims(variant, state, info, pdb_tracker) if variant.preempts_as_one else None
+    result = GroupResult.UNSCHEDULABLE
+    if preemption is not None and preemption.code is Code.SUCCESS:
+        result = GroupResult.WAITING
+    elif preemption is not None and preemption.code is Code.ERROR:
+        result, text = GroupResult.ERROR, preemption.message
+    elif preemption is not None:
+        text = f"{text}, {preemption.message}"
+    return ExhaustiveCycle(
         variant=variant,
         info=info,
-        refusal=text,
-        error=result is Result.ERROR,
+        rejection_reason=text,
+        error=result is GroupResult.ERROR,
         result=result,
-        answers=answers,
+        placement_outcomes=outcomes,
         chosen=chosen,
-        room=room,
+        preemption=preemption,
     )

@@ -18,8 +18,8 @@ from ...index.affinity import PodTerms
 from ...index.caches import Dependency, cached
 from ...index.signature import signature
 from ...plugins.dynamic_resources import DynamicResources
-from ...plugins.node_resources_fit import wanted_room
-from ...rules.affinity_groups import groups_about
+from ...plugins.node_resources_fit import resource_demand
+from ...rules.affinity_groups import matching_term_groups
 from ...rules.spread import hard_constraints
 from ...volumes.pod_volumes import uses_of
 from ..placement import PodGroupInfo
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from .variant import V1_36
 
 
-class _Room(NamedTuple):
+class _NodeCapacities(NamedTuple):
     """The number of members that each node can take in a state.
 
     Attributes
@@ -49,16 +49,16 @@ class _Room(NamedTuple):
     unsure: Bools | None = None
 
 
-class Alike:
+class EquivalentMembers:
     """Equivalent members of a group that interact only through node capacity."""
 
     def __init__(self, variant: "V1_36", info: PodGroupInfo) -> None:
         self._framework = framework_for(variant.cluster, info.pods[0])
         self._info = info
-        self._known: tuple[tuple[int, int], _Room | None] | None = None
+        self._latest: tuple[tuple[int, int], _NodeCapacities | None] | None = None
 
     @classmethod
-    def of(cls, variant: "V1_36", trial: "State", info: PodGroupInfo) -> "Alike | None":
+    def of(cls, variant: "V1_36", trial: "State", info: PodGroupInfo) -> "EquivalentMembers | None":
         """Return the members of a group, None if it has to be tried member by member.
 
         Parameters
@@ -80,12 +80,12 @@ class Alike:
 
     def fit(self, state: "State") -> bool | None:
         """Whether the group algorithm succeeds in a state; None if it has to be tried."""
-        found = self.count(state)
-        return None if found is None else self.enough(found)
+        n_fitting = self.count(state)
+        return None if n_fitting is None else self.enough(n_fitting)
 
-    def enough(self, found: int) -> bool:
+    def enough(self, n_fitting: int) -> bool:
         """Whether the group algorithm succeeds if this many members find a node."""
-        return found > 0 and len(self._info.scheduled) + found >= self._info.group.quorum
+        return n_fitting > 0 and len(self._info.scheduled) + n_fitting >= self._info.group.quorum
 
     def count(self, state: "State", within: Bools | None = None) -> int | None:
         """Return how many members find a node, the first ones; None if they have to be tried.
@@ -97,21 +97,21 @@ class Alike:
             The nodes of a placement.
         """
         moment = (state.version, state.nominations_version)
-        if self._known is None or self._known[0] != moment:
-            self._known = (moment, self._look(state))
-        room = self._known[1]
-        if room is None:
+        if self._latest is None or self._latest[0] != moment:
+            self._latest = (moment, self._evaluate(state))
+        capacities = self._latest[1]
+        if capacities is None:
             return None
-        members = room.members if within is None else np.where(within, room.members, 0)
-        most = len(self._info.pods)
-        if room.devices is None or state.claims is None:
-            return min(most, int(members.sum()))
+        members = capacities.members if within is None else np.where(within, capacities.members, 0)
+        n_members = len(self._info.pods)
+        if capacities.devices is None or state.claims is None:
+            return min(n_members, int(members.sum()))
         nodes = np.flatnonzero(members)
-        if room.unsure is not None and room.unsure[nodes].any():
+        if capacities.unsure is not None and capacities.unsure[nodes].any():
             return None
-        return room.devices.count(state.claims, nodes, members[nodes], most)
+        return capacities.devices.count(state.claims, nodes, members[nodes], n_members)
 
-    def _look(self, state: "State") -> _Room | None:
+    def _evaluate(self, state: "State") -> _NodeCapacities | None:
         """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
@@ -119,7 +119,7 @@ class Alike:
         if view is not None:
             nodes = framework.passing(view, state, i, None)
             members[nodes] = self._places(state, nodes)
-            return _Room(members)
+            return _NodeCapacities(members)
         cycle = framework.pre_filter(state, i)
         if cycle.rejected is not None:
             return None
@@ -138,27 +138,27 @@ class Alike:
         unsure[list(state.nominated.values())] = True
         nodes = np.flatnonzero(passed)
         members[nodes] = self._places(state, nodes)
-        return _Room(members, devices, unsure)
+        return _NodeCapacities(members, devices, unsure)
 
     def _places(self, state: "State", nodes: Ints) -> Ints:
         """Return how many members, up to all, fit on each of some nodes with its nominated pods."""
         cluster, i = self._framework.cluster, self._info.pods[0]
-        found: Ints = np.full(len(nodes), len(self._info.pods), dtype=np.int64)
-        wanted = wanted_room(cluster, i)
-        if wanted is None:
-            return found
+        places: Ints = np.full(len(nodes), len(self._info.pods), dtype=np.int64)
+        demand = resource_demand(cluster, i)
+        if demand is None:
+            return places
         expected = state.nominations.expected(i) if state.nominated else None
-        room = cluster.allowed_pods[nodes] - state.pod_count[nodes]
+        slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
         if expected is not None:
-            room = room - expected.count[nodes]
-        found = np.minimum(found, room)
-        for r, amount in enumerate(wanted):
+            slots = slots - expected.count[nodes]
+        places = np.minimum(places, slots)
+        for r, amount in enumerate(demand):
             if amount > 0:
                 free = cluster.allocatable[r, nodes] - state.requested[r, nodes]
                 if expected is not None:
                     free = free - expected.usage[r, nodes]
-                found = np.minimum(found, free // amount)
-        return np.asarray(found)
+                places = np.minimum(places, free // amount)
+        return np.asarray(places)
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
@@ -182,9 +182,9 @@ def _kind_of(cluster: "Cluster", i: int) -> Hashable | None:
         if any(claim.group for claim in claims):
             return None
         specs = tuple(index.spec(claim.key).number for claim in claims)
-    # of labels others see, and only pods that keep away from some
-    kept_away = bool(groups_about(cluster, "required_anti_affinity", i))
-    return signature(info, (), ()), info.unit if kept_away else -1, specs
+    # Labels matter only if another pod's anti-affinity can match them.
+    is_repelled = bool(matching_term_groups(cluster, "required_anti_affinity", i))
+    return signature(info, (), ()), info.unit if is_repelled else -1, specs
 
 
 def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:
@@ -193,5 +193,5 @@ def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> 
     if index is None or state.claims is None:
         return True
     keys = [claim.key for i in info.pods for claim in index.claims_of(i)]
-    taken = state.claims.allocations.keys() | state.claims.reserved.keys()
-    return len(set(keys)) == len(keys) and taken.isdisjoint(keys)
+    in_use = state.claims.allocations.keys() | state.claims.reserved.keys()
+    return len(set(keys)) == len(keys) and in_use.isdisjoint(keys)

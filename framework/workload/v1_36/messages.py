@@ -23,7 +23,7 @@ NO_VICTIMS: Final = "No preemption victims found for incoming preemptor"
 
 
 def unavailable(variant: "V1_36", n_placements: int) -> str:
-    """Say that no placement takes the group."""
+    """Report that no placement takes the group."""
     if not variant.by_placement:
         return UNSCHEDULABLE
     return f"0/{n_placements} placements are available, first placement status: {UNSCHEDULABLE}"

@@ -4,9 +4,7 @@ If the group fits without all lower-priority units, they are reprieved one at a 
 algorithm for each: first those that would violate a budget, then the others, each by descending importance.
 The rest are victims. The trial's assignment is discarded.
 
-Source: kube-scheduler 1.36.2 framework/preemption/podgrouppreemption.go, schedule_one_podgroup.go; KEP-5710.
-
-Source: kube-scheduler 1.36.2 framework/preemption (types.go, podgrouppreemption.go, preemption.go); KEP-5710.
+Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 """
 
 from collections.abc import Iterator, Sequence
@@ -24,8 +22,8 @@ from ...definitions.status import Code
 from ...rules.groups import Group, group_of
 from ...rules.queue_preemption import preempts_by_priority
 from ..placement import Placement, PodGroupInfo
-from .attempt import attempt, is_steady, take_off, takes_group
-from .equivalent_members import Alike
+from .attempt import attempt, group_fits, is_error_free, with_members_in_flight
+from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, unavailable
 
 if TYPE_CHECKING:
@@ -43,20 +41,20 @@ def units_of(cluster: "Cluster", state: "State") -> Iterator[VictimUnit]:
     A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
     in the order in which they are found: by node, then by arrival.
     """
-    whole: dict[int, list[int]] = {}
-    found: list[VictimUnit] = []
+    atomic: dict[int, list[int]] = {}
+    units: list[VictimUnit] = []
     for n in range(cluster.n_nodes):
         for j in state.pods_on(n):
             group = group_of(cluster, j)
             if group is not None and group.evicted_whole:
-                whole.setdefault(group.index, []).append(j)
+                atomic.setdefault(group.index, []).append(j)
             else:
-                found.append(_unit(cluster, [j], cluster.pods[j].priority, group))
-    for pods in whole.values():
+                units.append(_unit(cluster, [j], cluster.pods[j].priority, group))
+    for pods in atomic.values():
         group = group_of(cluster, pods[0])
         assert group is not None
-        found.append(_unit(cluster, pods, group.priority or 0, group))
-    yield from sorted(found, key=lambda unit: min(unit.pods))
+        units.append(_unit(cluster, pods, group.priority or 0, group))
+    yield from sorted(units, key=lambda unit: min(unit.pods))
 
 
 def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
@@ -69,23 +67,25 @@ def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozense
     A pod stops at the first exhausted budget, and a unit at its first such pod. Later pods are charged to no
     budget.
     """
-    left = list(pdb_tracker.allowed)
+    remaining = list(pdb_tracker.allowed)
     return frozenset(
-        place for place, unit in enumerate(units) if any(_breaks(pdb_tracker, left, j) for j in unit.pods)
+        place
+        for place, unit in enumerate(units)
+        if any(_breaks(pdb_tracker, remaining, j) for j in unit.pods)
     )
 
 
-def _breaks(pdb_tracker: "PdbTracker", left: list[int], j: int) -> bool:
-    """Charge pod j to its budgets (`left`, modified); return whether one of them is exhausted."""
+def _breaks(pdb_tracker: "PdbTracker", remaining: list[int], j: int) -> bool:
+    """Charge pod j to its budgets (`remaining`, modified); return whether one of them is exhausted."""
     for b in pdb_tracker.charges(j):
-        if left[b] <= 0:
+        if remaining[b] <= 0:
             return True
-        left[b] -= 1
+        remaining[b] -= 1
     return False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Room:
+class PreemptionResult:
     """The result of group preemption.
 
     Attributes
@@ -106,26 +106,32 @@ class Room:
     victims: tuple[int, ...] = _NONE
 
 
-def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker") -> Room:
+def find_victims(
+    variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
+) -> PreemptionResult:
     """Search for victims whose eviction lets the group fit, without changing the state."""
     cluster, pods = variant.cluster, variant.cluster.pods
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
-        return Room(Code.UNSCHEDULABLE, NOT_REGISTERED)
+        return PreemptionResult(Code.UNSCHEDULABLE, NOT_REGISTERED)
     if info.group.topology_keys:
-        return Room(Code.UNSCHEDULABLE, NOT_WITH_CONSTRAINTS)
+        return PreemptionResult(Code.UNSCHEDULABLE, NOT_WITH_CONSTRAINTS)
     if any(pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
-        return Room(Code.UNSCHEDULABLE, NEVER)
+        return PreemptionResult(Code.UNSCHEDULABLE, NEVER)
     if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return Room(Code.UNSCHEDULABLE, QUEUED)
+        return PreemptionResult(Code.UNSCHEDULABLE, QUEUED)
     if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
-        return Room(Code.UNSCHEDULABLE, NO_EVICTIONS)
+        return PreemptionResult(Code.UNSCHEDULABLE, NO_EVICTIONS)
     priority = info.group.priority or 0
-    every = sorted((u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank)
-    if not every:
-        return Room(Code.UNRESOLVABLE, NO_VICTIMS)
-    kept = protected(cluster, state, [j for unit in every for j in unit.pods], priority, pdb_tracker)
-    lower = [unit for unit in every if kept.isdisjoint(unit.pods)]
-    trial = take_off(state, info)
+    all_units = sorted(
+        (u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank
+    )
+    if not all_units:
+        return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
+    protected_pods = protected(
+        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
+    )
+    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
+    trial = with_members_in_flight(state, info)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
     for unit in lower:
         for j in unit.pods:
@@ -133,31 +139,31 @@ def make_room(variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker:
     first = attempt(variant, trial, info, everywhere, pdb_tracker, post=False)
     if not first.feasible:
         if first.error:
-            return Room(Code.ERROR, first.error, 1)
-        for j in (j for unit in every if unit not in lower for j in unit.pods):
+            return PreemptionResult(Code.ERROR, first.error, 1)
+        for j in (j for unit in all_units if unit not in lower for j in unit.pods):
             trial.remove(j, devices=False)
-        if kept and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:
-            return Room(Code.UNSCHEDULABLE, guarded_by(cluster, kept).message, 2)
-        return Room(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
+        if protected_pods and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:
+            return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, 2)
+        return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
     broken = breaking(lower, pdb_tracker)
-    steady, alike = is_steady(variant, trial, info), Alike.of(variant, trial, info)
-    gone: set[int] = set()
+    error_free, equivalent = is_error_free(variant, trial, info), EquivalentMembers.of(variant, trial, info)
+    evicted: set[int] = set()
     for place in sorted(range(len(lower)), key=lambda place: (place not in broken, place)):
-        _put_back(state, trial, lower[place])
-        fits = None if alike is None else alike.fit(trial)
+        _reprieve(state, trial, lower[place])
+        fits = None if equivalent is None else equivalent.fit(trial)
         if fits is None:
-            fits = takes_group(variant, trial, info, everywhere, pdb_tracker, steady=steady)
+            fits = group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
         if not fits:
             for j in lower[place].pods:
                 trial.remove(j, devices=False)
-            gone.add(place)
-    victims = tuple(j for place in sorted(gone) for j in lower[place].pods)
+            evicted.add(place)
+    victims = tuple(j for place in sorted(evicted) for j in lower[place].pods)
     if not pdb_tracker.within_limits(victims):
-        return Room(Code.UNSCHEDULABLE, LIMITED, 1 + len(lower))
-    return Room(Code.SUCCESS, "", 1 + len(lower), victims)
+        return PreemptionResult(Code.UNSCHEDULABLE, LIMITED, 1 + len(lower))
+    return PreemptionResult(Code.SUCCESS, "", 1 + len(lower), victims)
 
 
-def _put_back(state: "State", trial: "State", unit: VictimUnit) -> None:
+def _reprieve(state: "State", trial: "State", unit: VictimUnit) -> None:
     for j in unit.pods:
         trial.place(j, int(state.node_of[j]))
         if state.terminating[j]:

@@ -21,8 +21,8 @@ BY_GROUP: Final = "not eligible due to workload aware preemption enabled"
 class _Generator(TopologyPlacementGenerator):
     """Reports the lack of a placement with 1.36's message."""
 
-    def nowhere(self, info: PodGroupInfo) -> str:
-        """Say no more than that."""
+    def no_placement_message(self, info: PodGroupInfo) -> str:
+        """Return the message, which has no details in 1.36."""
         return NO_PLACEMENT
 
 
@@ -60,11 +60,11 @@ class V1_36(WorkloadCycleVariant):
         return candidates[totals.index(max(totals))]
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Say so wherever placements are generated, be it one for the whole cluster."""
+        """Report the number whenever placements are generated, even one for the whole cluster."""
         return self.by_placement
 
     def ineligible(self, info: PodGroupInfo) -> str:
-        """Say why members may not look for victims one by one; empty if they may."""
+        """Return why members may not look for victims one by one; empty if they may."""
         if info.group.topology_keys:
             return BY_PLACEMENT
         return BY_GROUP if self.preempts_as_one else ""

@@ -14,7 +14,7 @@ from ....framework.dra.capacity import capacities
 from ....framework.state.state import State
 from ....framework.volumes.claims import ANY_NODE, claims_of
 from ....framework.volumes.provisioning import provisioning
-from ....framework.volumes.unbound_volumes import offers_of
+from ....framework.volumes.unbound_volumes import unbound_volumes_of
 from ..dimensions import Dimension, device_selections, dimensions
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
     from ....framework.dra.state import ClaimState
     from ....framework.index.cluster import Cluster
-    from ....framework.volumes.unbound_volumes import Wish
+    from ....framework.volumes.unbound_volumes import VolumeRequirements
     from ..dimensions import DeviceSelection
 
 # Shares above 1/2, 1/3 and 1/4 of a device are also counted in whole units of the smallest such share.
@@ -45,14 +45,14 @@ def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
 
 def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
     """A private claim that cannot be provisioned takes one of the available volumes that its node reaches."""
-    offers, users = offers_of(cluster), defaultdict["Wish", list[int]](list)
+    offers, users = unbound_volumes_of(cluster), defaultdict["VolumeRequirements", list[int]](list)
     for pod in cluster.pending:
         profile, claims = cluster.profile(pod), claims_of(cluster).of(pod)
         if claims is not None and profile.binds_volumes and profile.filters(names.VOLUME_BINDING):
             for claim in {claim.key: claim for claim in claims.unbound}.values():
                 is_open = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
-                if is_open and provisioning(cluster, claim.wish).all():
-                    users[claim.wish].append(pod)
+                if is_open and provisioning(cluster, claim.requirements).all():
+                    users[claim.requirements].append(pod)
     volumes = {
         wish: frozenset((group, volume) for group, some in offers.groups(wish).items() for volume in some)
         for wish in users

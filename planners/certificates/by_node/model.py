@@ -10,11 +10,11 @@ import numpy as np
 from ....framework.cycle.runtime import framework_for
 from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.budgets import budgets, charged_budgets
-from ....framework.rules.eviction_limits import spared
+from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.eviction_units import preemptor_nodes, units
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
-from ....framework.rules.victim_levels import belonging_level
+from ....framework.rules.victim_levels import charged_level
 from ....models import tiers
 from .capacities import node_dimensions
 
@@ -136,13 +136,13 @@ class NodeModel:
             charged = tuple(charged_budgets(cluster, pod))
             equivalent[info.terminating, info.priority, info.guard, charged].append(pod)
         for (terminating, priority, guard, charged), pods in equivalent.items():
-            level = belonging_level(cluster.levels, priority)
+            level = charged_level(cluster.levels, priority)
             if terminating or level is None:
                 result[((),)] += pods
                 continue
             pdbs = (f"pdb[{every_budget[budget].key}]" for budget in charged)
             ways = [("maxEvictions", tiers.evicted(level, priority), *pdbs)]
-            if charged and (level := belonging_level(cluster.levels, priority, guard)) is not None:
+            if charged and (level := charged_level(cluster.levels, priority, guard)) is not None:
                 violation = ("maxViolations", tiers.violations(level))
                 ways.append(("maxEvictions", tiers.evicted(level, priority), *violation))
             result[tuple(ways)] += pods
@@ -151,7 +151,7 @@ class NodeModel:
 
 def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     """Return the running pods that some pending pod could preempt, or wait for."""
-    strongest, protected = np.full(cluster.n_nodes, -(2**40)), spared(cluster)
+    strongest, protected = np.full(cluster.n_nodes, -(2**40)), never_evict_mask(cluster)
     preemptors = {
         (cluster.pods[i].priority, id(mask)): mask for i, mask in masks.items() if cluster.pods[i].preempts
     }

@@ -13,7 +13,7 @@ from ortools.sat.python import cp_model
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
-from ....framework.rules.eviction_limits import spared
+from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.state import State
 from ....models.kubernetes.volumes import InTreeSources
@@ -149,7 +149,7 @@ class Booleans:
 
 
 def _victims(cluster: Cluster) -> list[int]:
-    pods, stay = cluster.pods, spared(cluster)
+    pods, stay = cluster.pods, never_evict_mask(cluster)
     reach = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
     if reach is None:
         return []

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
     from ....framework.plugins.base import FilterPlugin
-    from ....framework.plugins.node_resources_fit import Wanted
+    from ....framework.plugins.node_resources_fit import ResourceRequests
     from ....framework.state.state import State
     from ....models.kubernetes.label_selectors import NodeSelectorTerm
     from ....models.kubernetes.storage import PersistentVolume
@@ -143,7 +143,7 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
     return RootCause("nodes", ", ".join(plugin.reasons(fork, verdict)))
 
 
-def _shortage(wanted: Wanted, state: State, i: int, nodes: Bools) -> RootCause:
+def _shortage(wanted: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
     """Name the resources that the eligible nodes lack, in total or free."""
     cluster, where = state.cluster, _eligible(state.cluster, i)
     checked = [

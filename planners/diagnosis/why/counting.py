@@ -247,7 +247,7 @@ def _reach(subject: Subject, reason: Reason, stays: Staying) -> Bools | None:
         return None
     claims = claims_of(subject.cluster)
     number = claims.storage.volume_number.get(reason.facts["volume"])
-    return None if number is None else ~claims.reach(number)
+    return None if number is None else ~claims.accessible_nodes(number)
 
 
 def _running_terms(subject: Subject, reason: Reason, stays: Staying) -> Bools:

@@ -16,7 +16,7 @@ from ....framework.cycle.cycle import schedule_one
 from ....framework.cycle.preemption import dry_run
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions.status import Code, Status
-from ....framework.rules.eviction_limits import spared
+from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.moves import Bind, Leave, Mark
@@ -117,7 +117,7 @@ class _Trial:
     def __init__(self, cluster: Cluster, initial: State) -> None:
         self._cluster = cluster
         self._initial = initial
-        self._spared = spared(cluster)
+        self._spared = never_evict_mask(cluster)
 
     def with_steps(self, victims: Sequence[int], bindings: Sequence[tuple[int, int]]) -> Outcome | None:
         """Return the plan with the given evictions and placements; None if a pod does not fit."""

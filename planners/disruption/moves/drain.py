@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....framework.rules.movable import WITH_NODE, WORDS
+from ....framework.rules.movable import DESCRIPTIONS, WITH_NODE
 from ....models.errors import is_interrupt
 from ....models.progress import unwatched
 from ....models.results.drain import Drain, DrainStats, InNameOrder, Refused, Staying, Stranded
@@ -310,7 +310,7 @@ def _staying(task: Task) -> Iterator[Staying]:
                 pod=info.key,
                 node=task.name(info.initial_node),
                 reason=reason,
-                words=WORDS[reason],
+                words=DESCRIPTIONS[reason],
                 blocks=reason not in WITH_NODE and not task.options.leave_unmovable,
             )
 

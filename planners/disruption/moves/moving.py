@@ -10,7 +10,7 @@ import numpy as np
 from ....framework.build import build_cluster
 from ....framework.planning.moves.drain_spread import DrainSpread
 from ....framework.planning.moves.rules import MoveRules
-from ....framework.rules.movable import Movable, movable, quota_limits, restart_sets, whole_units
+from ....framework.rules.movable import Movable, atomic_units, movable, quota_limits, restart_sets
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
 from ....models.lifecycle.recreated import with_replacements
@@ -113,5 +113,5 @@ def moving_in(
     restarting = restart_sets(before, replacement)
     migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]
     quotas = quota_limits(before, replacement)
-    rules = MoveRules(cluster, replacement, whole_units(before), spread, quotas, restarting, migrating)
+    rules = MoveRules(cluster, replacement, atomic_units(before), spread, quotas, restarting, migrating)
     return Moving.of(rules, found)

@@ -14,7 +14,7 @@ import numpy as np
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
-from ....framework.plugins.node_resources_fit import wanted_room
+from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.operator_budgets import managing_kind, operator_row
@@ -150,7 +150,7 @@ def _takers(cluster: Cluster, new: int, open_: Bools) -> Bools:
 
 def _wanted(cluster: Cluster, i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs on any node; None if capacity is not checked."""
-    room, served = wanted_room(cluster, i), mapped_resources(cluster)
+    room, served = resource_demand(cluster, i), mapped_resources(cluster)
     if room is None or not served:
         return room
     return tuple(0 if cluster.resources[r] in served else amount for r, amount in enumerate(room))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.index import claim_keys
 from ....framework.planning.measures.group_rules import faults_of_groups
-from ....framework.rules.movable import WORDS
+from ....framework.rules.movable import DESCRIPTIONS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
 from ....models.progress import ProgressListener, unwatched
@@ -190,7 +190,7 @@ class _Run:
             return f"marks {key}, which is already terminating"
         reason = self._moving.movable.reasons.get(pod)
         if reason is not None:
-            return f"marks {key}, which may not move: {WORDS[reason]}"
+            return f"marks {key}, which may not move: {DESCRIPTIONS[reason]}"
         if pod not in self._moving.replacement and pod not in self._moving.original:
             return f"marks {key}, which nothing replaces"
         for member in self._rules.below_quorum(self.state, self._below_quorum):

@@ -13,7 +13,7 @@ import numpy as np
 from ....encoders.mobility import Mobility
 from ....framework.build import build_cluster
 from ....framework.rules.eviction_budgets import covering, never_evictable
-from ....framework.rules.movable import WORDS, why_not
+from ....framework.rules.movable import DESCRIPTIONS, why_not
 from ....framework.rules.protection import protected_nodes
 from ....framework.rules.supported import require_supported
 from ....framework.state.state import State
@@ -129,7 +129,7 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
     shut = _shut(plain, wishes.options)
     moving = moving_in(plain, wishes.options, lambda pod, node: plain.pod_index[pod] not in shut, watch)
     blocking = moving.movable.blocking()
-    staying = {i: WORDS[reason] for i, reason in blocking.items()}
+    staying = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
     staying |= {i: words for i, words in shut.items() if i not in moving.movable.reasons}
     kept = np.zeros(plain.n_nodes, dtype=np.bool_)
     kept[[plain.pods[i].initial_node for i in staying]] = True

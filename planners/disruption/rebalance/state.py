@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ....framework.planning.measures.preferences import most_points
+from ....framework.planning.measures.preferences import max_points
 from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import contained
@@ -58,7 +58,7 @@ class MoveState(SearchState):
             return int((~mobility.kept).sum())
         levels = waiting_levels(cluster, mobility).items()
         most = {tiers.scheduled(level): number for level, number in levels}
-        return most.get(name, most_points(cluster) if name == tiers.SCORES else 0)
+        return most.get(name, max_points(cluster) if name == tiers.SCORES else 0)
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Value a plan, and keep it if it is the best so far and passes the replay."""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....framework.rules.spread import hard_constraints
 from ....models.checkpoints import checked
 from ....models.kubernetes.node import HOSTNAME
@@ -91,7 +91,7 @@ def _running_groups(
     """Yield a region, some victims, and a number of pods, each of which consumes as much as one of them."""
     cluster = problem.cluster
     floors = {} if within_domains else spread_floors(problem, existing)
-    for index, victims in leavers_of(problem).items():
+    for index, victims in movable_by_class(problem).items():
         cls = problem.classes[index]
         region = cls.mask.copy()
         region[[victim.node for victim in victims]] = True

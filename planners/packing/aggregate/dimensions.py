@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....solver.arrays.capacities import Capacities, capacities_of
 from ..exclusion import exclusive_classes, occupied_nodes
 from .spread import host_ceilings
@@ -55,7 +55,7 @@ def capacity_dimensions(problem: Problem) -> list[Dimension]:
     """Return the dimensions of `capacity_tables`."""
     (supply, demand), release = capacity_tables(problem), _capacities(problem).release
     usage = np.zeros_like(release)
-    for index, victims in leavers_of(problem).items():
+    for index, victims in movable_by_class(problem).items():
         indices = [victim.index for victim in victims]
         usage[indices] = np.minimum(release[indices], demand[index])
     return [Dimension(*columns) for columns in zip(supply, demand.T, usage.T, strict=True)]
@@ -78,7 +78,7 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
 
     Nodes that are not `existing` may be absent, or be bought many times.
     """
-    cluster, leavers = problem.cluster, leavers_of(problem)
+    cluster, leavers = problem.cluster, movable_by_class(problem)
     homes = np.array([victim.node for victim in problem.victims], dtype=np.int64)
     sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ....encoders.moves import waiting
+from ....encoders.moves import n_pending
 from ....encoders.terms import Goal, Terms
 from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
@@ -159,5 +159,5 @@ class AggregateRelaxation:
 
 def _max_placed(problem: Problem, index: int, offers: Mapping[int, int] | None) -> int:
     cls = problem.classes[index]
-    pods = waiting(problem, cls)
+    pods = n_pending(problem, cls)
     return pods if pods and offers and cls.mask[list(offers)].any() else min(pods, cls.placeable)

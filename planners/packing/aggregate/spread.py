@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....encoders.moves import leavers_of
+from ....encoders.moves import movable_by_class
 from ....encoders.topology_spread import spread_groups
 from ....framework.definitions import names
 from ....framework.rules.spread import hard_constraints
@@ -52,7 +52,7 @@ def _ceilings(
     problem: Problem, existing: Bools
 ) -> Iterator[tuple[SpreadGroup, PodClass, Ints, list[VictimClass], int]]:
     """Yield a constraint, a carrier class, each node's domain, the counted victims and the ceiling."""
-    leavers = leavers_of(problem)
+    leavers = movable_by_class(problem)
     for group in spread_groups(problem, hard_constraints):
         matching, domain_of = group.matching, np.where(group.eligible, group.domain_of, -1).astype(np.int64)
         domains = len(np.unique(domain_of[existing & (domain_of >= 0)]))

@@ -35,7 +35,7 @@ def result(name, request="r", pool="a", driver=DRIVER, **more):
 
 
 def share(name, amount, id_="1", **more):
-    return result(name, share=id_, taken=((f"{DRIVER}/mem", amount),), **more)
+    return result(name, share=id_, consumed=((f"{DRIVER}/mem", amount),), **more)
 
 
 def check(objects, wanted, *results, selector=ON_A, held=None, gates="", release="1.36"):

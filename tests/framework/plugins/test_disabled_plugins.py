@@ -334,7 +334,7 @@ def test_binding_fails_without_what_came_before(configuration, objects, error):
 def test_who_takes_volumes(configuration, taken):
     look = Look(*STORED, pod("p").claim("x"), configuration=configuration)
     look.state.place(look.pod, 0)
-    assert bool(look.state.volumes.assumed.taken) == taken
+    assert bool(look.state.volumes.assumed.claim_of) == taken
 
 
 DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", request("r"))]

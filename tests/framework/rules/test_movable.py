@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import budget, cluster, group, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.rules.movable import WITH_NODE, WORDS, movable
+from kubestow.framework.rules.movable import DESCRIPTIONS, WITH_NODE, movable
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.moves import MoveOptions
 
@@ -105,4 +105,4 @@ def test_only_what_goes_with_its_node_lets_it_become_empty():
 
 
 def test_every_reason_has_words():
-    assert set(WORDS) >= {why for _, why in CASES.values() if why} | WITH_NODE
+    assert set(DESCRIPTIONS) >= {why for _, why in CASES.values() if why} | WITH_NODE

@@ -277,6 +277,6 @@ def test_members_of_a_group_do_not_hold_nodes_against_each_other():
 
 
 def test_nominations_that_are_lost_in_every_pass_end_the_run(monkeypatch):
-    monkeypatch.setattr("kubestow.framework.runs.greedy._Run._enough", lambda *_: False)
+    monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._enough", lambda *_: False)
     run = Run(*MOVED, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])

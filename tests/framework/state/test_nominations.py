@@ -17,7 +17,7 @@ from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.filter_result import STATUS_OUTSIDE
 from kubestow.framework.cycle.node_filter import NodeFilter
 from kubestow.framework.cycle.runtime import Framework, framework_for
-from kubestow.framework.state.nominations import Beside
+from kubestow.framework.state.nominations import Nominees
 from kubestow.framework.state.state import State
 
 CROWDED = Size(nodes=(4, 8, 12), running=(10, 30), pending=(16, 24), apps=3, cores=8)
@@ -29,7 +29,7 @@ def nominated_to(state, i, n):
     pods, flying = state.cluster.pods, state.nominations.in_flight
     others = [j for j, there in state.nominated.items() if there == n and j != i]
     least = pods[i].priority
-    return Beside(
+    return Nominees(
         [j for j in others if j not in flying and pods[j].priority >= least],
         sum(j in flying and least <= 0 for j in others),
     )

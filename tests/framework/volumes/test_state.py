@@ -21,7 +21,7 @@ def seen(state):
         {key: dict(nodes) for key, nodes in volumes.attached.items() if nodes},
         {driver: counts.tolist() for driver, counts in volumes.counts.items()},
         dict(volumes.assumed.volume_of),
-        dict(volumes.assumed.taken),
+        dict(volumes.assumed.claim_of),
         dict(volumes.assumed.node_of),
     )
 
@@ -86,7 +86,7 @@ def test_a_copy_goes_its_own_way(round_):
 
 def test_a_pod_that_runs_binds_nothing():
     snapshot = cluster(node("a"), WAIT, volume("v"), claim("x"), pod("r").claim("x").on("a"))
-    assert State.initial(build_cluster(snapshot)).volumes.assumed.taken == {}
+    assert State.initial(build_cluster(snapshot)).volumes.assumed.claim_of == {}
 
 
 def test_without_reserve_nothing_is_bound():
@@ -94,7 +94,7 @@ def test_without_reserve_nothing_is_bound():
     snapshot = cluster(node("a"), WAIT, volume("v"), claim("x"), pod("p").claim("x"), configuration=off)
     state = State.initial(build_cluster(snapshot))
     state.place(0, 0)
-    assert state.volumes.assumed.taken == {}
+    assert state.volumes.assumed.claim_of == {}
 
 
 def test_a_cluster_without_volumes_has_no_such_part():

@@ -382,7 +382,7 @@ def test_a_running_gang_for_which_nobody_fits(configuration):
         configuration=configuration,
     )
     assert round_.left_out == {"p-0": SHORT}
-    assert "no pods were schedulable" in round_.cycle().refusal
+    assert "no pods were schedulable" in round_.cycle().rejection_reason
 
 
 # -- trace --

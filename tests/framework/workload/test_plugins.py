@@ -15,7 +15,7 @@ from support.runners.groups import CURRENT, Grouped, rack
 
 from kubestow.framework.workload.bin_packing import PlacementBinPacking
 from kubestow.framework.workload.pod_count import PlacementPodCountScorer
-from kubestow.framework.workload.prefilter import Room, free_devices
+from kubestow.framework.workload.prefilter import GroupCapacity, free_devices
 from kubestow.framework.workload.scores import NodeResourcesFitOfPlacement, PodGroupPodsCount
 from kubestow.models.kubernetes.config import CPU_AND_MEMORY
 
@@ -203,7 +203,7 @@ def test_the_largest_pod_set_is_what_more_pods_are_like():
 )
 def test_prefilter(objects, needed, too_small):
     round_ = Scored(rack("r1", ("a", 4), ("b", 4)), rack("r2", ("c", 6)), group("g", "rack"), objects)
-    room = Room(round_.cluster, round_.state, round_.info)
+    room = GroupCapacity(round_.cluster, round_.state, round_.info)
     found = [round_.everywhere()]
     for generator in round_.variant.generators:
         found = generator.generate_placements(round_.state, round_.info, found)
@@ -245,7 +245,7 @@ def users(*claims):
 )
 def test_prefilter_by_devices(members, needed, too_small):
     round_ = Scored(NODES[:3], DEVICES, group("g", "rack"), members)
-    room = Room(round_.cluster, round_.state, round_.info)
+    room = GroupCapacity(round_.cluster, round_.state, round_.info)
     (found,) = [
         g.generate_placements(round_.state, round_.info, [round_.everywhere()])
         for g in round_.variant.generators

@@ -259,6 +259,6 @@ HELPLESS = "pod group preemption: Preemption is not helpful for scheduling"
     ],
 )
 def test_why_no_room_is_made(objects, configuration, text):
-    refusal = Grouped(*objects, configuration=configuration).cycle().refusal
+    refusal = Grouped(*objects, configuration=configuration).cycle().rejection_reason
     assert refusal.startswith("0/1 placements are available, first placement status: minCount (")
     assert refusal.endswith(f", {text}")

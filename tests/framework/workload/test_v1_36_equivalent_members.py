@@ -25,9 +25,9 @@ from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.placement import Placement, info_of
-from kubestow.framework.workload.units import opening
-from kubestow.framework.workload.v1_36.attempt import attempt, take_off
-from kubestow.framework.workload.v1_36.equivalent_members import Alike
+from kubestow.framework.workload.units import initial_state
+from kubestow.framework.workload.v1_36.attempt import attempt, with_members_in_flight
+from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
@@ -108,15 +108,15 @@ def test_as_many_are_counted_as_are_placed():
     seen = Counter()
     for seed in range(50):
         rng, run = Random(seed), round_of(seed)
-        state, ledger = opening(run), PdbTracker(run)
+        state, ledger = initial_state(run), PdbTracker(run)
         everywhere = Placement("", np.ones(run.n_nodes, dtype=np.bool_))
         for one in (*groups(run), *groups(run)):
             info = info_of(run, state, one)
             if not info.pods or not one.enqueued:
                 continue
             variant = variant_for(run, info.pods[0])
-            trial = take_off(state, info)
-            alike = Alike.of(variant, trial, info)
+            trial = with_members_in_flight(state, info)
+            alike = EquivalentMembers.of(variant, trial, info)
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
             for placement in placements if isinstance(placements, list) else ():
                 found = None if alike is None else alike.count(trial, placement.nodes)
@@ -126,7 +126,7 @@ def test_as_many_are_counted_as_are_placed():
                     assert list(whole.assignment) == list(info.pods[:found])
                     assert alike.enough(found) == whole.feasible
             cycle = schedule_group(run, state, one, ledger)
-            cycle.happen(state, ledger)
+            cycle.apply_to(state, ledger)
             for j in np.flatnonzero(state.node_of >= 0).tolist():
                 if rng.random() < 0.15:
                     state.remove(j)
@@ -142,7 +142,7 @@ def outcome_of(run):
 @pytest.mark.parametrize("seed", range(8))
 def test_greedy_ends_as_it_does_without_counting(seed, monkeypatch):
     counted, written = outcome_of(round_of(seed)), trace_cluster(round_of(seed))
-    monkeypatch.setattr(Alike, "of", lambda *_: None)
+    monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
     assert counted == outcome_of(round_of(seed))
     assert written == trace_cluster(round_of(seed))
 
@@ -161,7 +161,7 @@ def test_racks_of_the_generator_are_counted(monkeypatch):
     monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", noted)
     assert counted == outcome_of(run())
     assert max(tried.values()) <= 2  # once in each pass, whatever the number of racks
-    monkeypatch.setattr(Alike, "of", lambda *_: None)
+    monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
     assert counted == outcome_of(run())
 
 
@@ -205,10 +205,10 @@ def pair(change=lambda member, k: member):
 )
 def test_who_is_counted(objects, alike):
     run = build_cluster(cluster(node("a"), node("b"), CARDS, group("g", gang=2), *objects, release=RELEASE))
-    state = opening(run)
+    state = initial_state(run)
     (one,) = groups(run)
     info = info_of(run, state, one)
-    found = Alike.of(variant_for(run, info.pods[0]), take_off(state, info), info)
+    found = EquivalentMembers.of(variant_for(run, info.pods[0]), with_members_in_flight(state, info), info)
     assert (found is not None) == alike
 
 
@@ -224,9 +224,9 @@ def test_what_is_not_known_without_trying(more, count):
     objects = [node("a").label(rack="r"), node("b"), CARDS, claim("c2"), *OWN, more]
     members = [user(f"p{k}", f"c{k}").member("g").req(cpu="1") for k in range(3)]
     run = build_cluster(cluster(objects, group("g", gang=2), members, release=RELEASE))
-    state = opening(run)
+    state = initial_state(run)
     (one,) = groups(run)
     info = info_of(run, state, one)
-    trial = take_off(state, info)
+    trial = with_members_in_flight(state, info)
     within = np.array([True, False])
-    assert Alike.of(variant_for(run, info.pods[0]), trial, info).count(trial, within) == count
+    assert EquivalentMembers.of(variant_for(run, info.pods[0]), trial, info).count(trial, within) == count

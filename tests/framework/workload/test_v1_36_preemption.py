@@ -11,9 +11,14 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.budget_ledger import PdbTracker
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.workload.placement import Placement, info_of
-from kubestow.framework.workload.units import opening
-from kubestow.framework.workload.v1_36.attempt import attempt, is_steady, take_off, takes_group
-from kubestow.framework.workload.v1_36.equivalent_members import Alike
+from kubestow.framework.workload.units import initial_state
+from kubestow.framework.workload.v1_36.attempt import (
+    attempt,
+    group_fits,
+    is_error_free,
+    with_members_in_flight,
+)
+from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers
 from kubestow.framework.workload.v1_36.preemption import breaking, units_of
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.solver.api import solve_greedy
@@ -230,7 +235,7 @@ def test_what_a_waiting_group_is_told():
 
 def units(*objects):
     run = build_cluster(cluster(*objects))
-    state = opening(run)
+    state = initial_state(run)
     return run, sorted(units_of(run, state), key=lambda unit: unit.rank)
 
 
@@ -414,21 +419,21 @@ def test_a_run_that_ends_early_says_what_a_whole_run_says(seed):
     """Whoever is taken away, and in one state after the other, as the reprieve does it."""
     rng = Random(seed)
     run = build_cluster(cluster(*random_round(seed)))
-    state, ledger = opening(run), PdbTracker(run)
+    state, ledger = initial_state(run), PdbTracker(run)
     one = next(g for g in groups(run) if g.name == "g")
     if not one.enqueued:
         return
     info, variant = info_of(run, state, one), variant_for(run, one.pending[0])
     everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
-    trial = take_off(state, info)
+    trial = with_members_in_flight(state, info)
     before = trial.node_of.copy()
-    for steady in (False, is_steady(variant, trial, info)):
+    for steady in (False, is_error_free(variant, trial, info)):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:
                 trial.remove(j, devices=False)
             whole = attempt(variant, trial, info, everywhere, ledger, post=False)
             kept = trial.node_of.copy()
-            assert takes_group(variant, trial, info, everywhere, ledger, steady=steady) == whole.feasible
+            assert group_fits(variant, trial, info, everywhere, ledger, error_free=steady) == whole.feasible
             assert (trial.node_of == kept).all()
     assert (state.node_of == before).all()
 
@@ -461,12 +466,12 @@ def test_members_that_are_alike_are_counted_as_they_would_be_placed():
     for seed in range(80):
         rng = Random(seed)
         run = build_cluster(cluster(*alike_round(seed)))
-        state, ledger = opening(run), PdbTracker(run)
+        state, ledger = initial_state(run), PdbTracker(run)
         (one,) = groups(run)
         info, variant = info_of(run, state, one), variant_for(run, one.pending[0])
         everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
-        trial = take_off(state, info)
-        alike = Alike.of(variant, trial, info)
+        trial = with_members_in_flight(state, info)
+        alike = EquivalentMembers.of(variant, trial, info)
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.2:
                 trial.remove(j, devices=False)
@@ -489,10 +494,10 @@ def test_members_that_are_alike_are_counted_as_they_would_be_placed():
 )
 def test_who_is_counted(members, alike):
     run = build_cluster(cluster(TWO, GANG, members))
-    state = opening(run)
+    state = initial_state(run)
     (one,) = groups(run)
     info = info_of(run, state, one)
-    found = Alike.of(variant_for(run, one.pending[0]), take_off(state, info), info)
+    found = EquivalentMembers.of(variant_for(run, one.pending[0]), with_members_in_flight(state, info), info)
     assert (found is not None) == alike
 
 

@@ -253,7 +253,7 @@ def test_what_is_not_tried_could_not_have_won(seed):
             assert not found.placed
             continue
         tried = [attempt(found.variant, state, found.info, p, ledger) for p in placements]
-        feasible = [Candidate(t.placement, t.assignment) for t in tried if not t.refusal]
+        feasible = [Candidate(t.placement, t.assignment) for t in tried if not t.rejection_reason]
         assert found.placed == bool(feasible)
         if feasible:
             best = found.variant.choose(state, found.info, feasible)

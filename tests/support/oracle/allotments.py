@@ -122,7 +122,7 @@ class Allotments:
     def _renamed(self, key, allocation):
         """Name shares by ids of the claim."""
         results = tuple(
-            type(r)(r.request, r.id, r.admin, f"{key} {r.share}" if r.share else "", r.taken)
+            type(r)(r.request, r.id, r.admin, f"{key} {r.share}" if r.share else "", r.consumed)
             for r in allocation.results
         )
         return type(allocation)(results, allocation.selector)
@@ -186,7 +186,7 @@ class Allotments:
                         return False
                     seen.add(result.id)
                 else:
-                    for name, amount in result.taken:
+                    for name, amount in result.consumed:
                         shares.setdefault((result.id, name), []).append(amount)
                 if device.identity not in partitions or not self._shared(result.id):
                     partitions.append(device.identity)

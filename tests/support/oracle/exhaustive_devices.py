@@ -112,4 +112,4 @@ class Devices:
 
 
 def _anonymous(allocation):
-    return tuple((r.request, r.id, r.admin, bool(r.share), r.taken) for r in allocation.results)
+    return tuple((r.request, r.id, r.admin, bool(r.share), r.consumed) for r in allocation.results)

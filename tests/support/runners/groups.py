@@ -10,7 +10,7 @@ from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.placement import Placement, info_of
-from kubestow.framework.workload.units import opening
+from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.variant_selection import variant_for
 from support.builders.core import cluster, node
 from support.runners.moves import in_words
@@ -37,7 +37,7 @@ class Grouped:
         self.cluster = build_cluster(
             cluster(*objects, gates=gates, configuration=configuration, release=release)
         )
-        self.state = opening(self.cluster)
+        self.state = initial_state(self.cluster)
 
     def name(self, i):
         return self.cluster.pods[i].pod.name

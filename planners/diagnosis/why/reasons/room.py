@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from .....framework.definitions import names
 from .....framework.index.ports import ANY_ADDRESS
 from .....framework.index.shortfalls import amount, readable
-from .....framework.plugins.node_resources_fit import wanted_room
+from .....framework.plugins.node_resources_fit import resource_demand
 from .base import Reason, filters, on_specs
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     if not filters(subject, info, names.NODE_RESOURCES_FIT):
         return
     known = info.scheduler in subject.cluster.profiles
-    request = wanted_room(subject.cluster, info.index) if known else info.request
+    request = resource_demand(subject.cluster, info.index) if known else info.request
     amounts = zip(subject.cluster.resources, request or (), strict=request is not None)
     for resource, wanted in reversed(list(amounts)):
         if wanted > 0:

@@ -10,7 +10,7 @@ from support.runners.rendering import rendered
 
 import kubestow as ks
 from kubestow.cli import main
-from kubestow.framework.rules.movable import WORDS
+from kubestow.framework.rules.movable import DESCRIPTIONS
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.annotations import NON_PREEMPTIBLE
@@ -159,7 +159,7 @@ def test_a_rebalance_restarts_no_group():
     ).answer
     assert (answer.optimal.steps, {item.reason for item in answer.unmovable}) == (
         (),
-        {WORDS["restarts-group"]},
+        {DESCRIPTIONS["restarts-group"]},
     )
 
 

@@ -82,7 +82,7 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
     """There rules and relaxation take the place of a search for each number of moves."""
     snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveWishes(goal=goal)
     found = move_round(snapshot, wishes)
-    problem = build_problem(found.cluster, move_spec=found.mobility)
+    problem = build_problem(found.cluster, mobility=found.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
     search.state.decisions = search.state.params.small_model + 1
@@ -105,7 +105,7 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     """The bounds of large rounds, each given the best values of the tiers above."""
     snapshot, wishes = drawn(seed, goal)
     found = move_round(snapshot, wishes)
-    problem = build_problem(found.cluster, move_spec=found.mobility)
+    problem = build_problem(found.cluster, mobility=found.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
     best = search.state.incumbent
@@ -147,7 +147,7 @@ def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, 
     compile_all()
     snapshot, wishes = drawn(seed, goal)
     found = move_round(snapshot, wishes)
-    problem, best = build_problem(found.cluster, move_spec=found.mobility), exhaustive(snapshot, wishes)
+    problem, best = build_problem(found.cluster, mobility=found.mobility), exhaustive(snapshot, wishes)
     exact = MoveSearch(problem, OPTIONS)
     exact.run()
     state = MoveSearch(problem, OPTIONS, params=SearchParams(small_model=-1)).state
@@ -168,7 +168,7 @@ def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     """Without small models, the aggregate and node relaxations take part."""
     snapshot, wishes = moves_round_with_devices(seed), MoveWishes(goal="admit")
     found = move_round(snapshot, wishes)
-    problem, best = build_problem(found.cluster, move_spec=found.mobility), exhaustive(snapshot, wishes)
+    problem, best = build_problem(found.cluster, mobility=found.mobility), exhaustive(snapshot, wishes)
     options = SolveOptions(time_limit=1.5, workers=1)
     search = MoveSearch(problem, options, params=SearchParams(small_model=small_model))
     search.run()

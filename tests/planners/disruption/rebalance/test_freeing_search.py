@@ -20,7 +20,7 @@ from kubestow.solver.options import SolveOptions
 def search(snapshot, **wishes):
     """Return the free nodes and the moves of a replayed plan, and the bound on free nodes."""
     round_ = move_round(snapshot, MoveWishes(goal="free-nodes", **wishes))
-    problem, until = build_problem(round_.cluster, move_spec=round_.mobility), Deadline.after(600)
+    problem, until = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
     if not problem.classes:
         pytest.skip("no pod can move")
     relaxation = MoveRelaxation(problem, ["freeNodes", "moves"])

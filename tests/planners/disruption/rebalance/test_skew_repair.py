@@ -73,6 +73,6 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
     round_ = move_round(snapshot, wishes)
     skew, moves = best_moves(round_.cluster, round_.mobility.successors, "skew", most=wishes.most).costs
     assert repaired(*nodes, *pods, most=wishes.most)[1:] == (skew, moves)
-    bounds = SkewBounds(build_problem(round_.cluster, move_spec=round_.mobility))
+    bounds = SkewBounds(build_problem(round_.cluster, mobility=round_.mobility))
     assert bounds.min_skew <= skew
     assert bounds.min_moves(skew) <= moves
