@@ -47,6 +47,8 @@ SOFT_PLUGINS: Final = (
     names.INTER_POD_AFFINITY,
 )
 _SWAP_PARTNERS: Final = 4
+# Pods without soft constraints beyond which the pass would reach few of them, and still cost a whole replay.
+_MAX_PLAIN_PODS: Final = 20_000
 # The rest of the time is for the replay.
 _SEARCH_SHARE: Final = 0.6
 
@@ -54,6 +56,9 @@ _SEARCH_SHARE: Final = 0.6
 def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -> None:
     """Move the plan's new pods to their `baseline` nodes, or to nodes with better scores."""
     if all(baseline.get(pod) == node for pod, node in plan.outcome.placed.items()):
+        return
+    placed = plan.outcome.placed
+    if len(placed) > _MAX_PLAIN_PODS and not any(has_soft_constraints(plan.cluster, pod) for pod in placed):
         return
     search = _Relocation(plan, baseline)
     search.run(deadline.fraction(_SEARCH_SHARE))

@@ -10,7 +10,7 @@ from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.deferring import attempt
 from kubestow.solver.plans.objective import end_state, valuate
-from kubestow.solver.polish import reprieve
+from kubestow.solver.polish import relocation, reprieve
 from kubestow.solver.polish.candidate import Candidate, refused
 from kubestow.solver.polish.relocation import relocate
 
@@ -75,6 +75,14 @@ def test_pods_leave_a_node_with_a_soft_taint():
     assert unmet(plan) == {"taints": 1}
     relocate(plan, {}, NEVER)
     assert plan.outcome.placed == {0: 1}
+
+
+@pytest.mark.parametrize("replica, placed", [(WEB, 0), (WEB.spread("zone", when="ScheduleAnyway"), 1)])
+def test_a_huge_plan_is_relocated_only_for_soft_constraints(replica, placed, monkeypatch):
+    monkeypatch.setattr(relocation, "_MAX_PLAIN_PODS", 0)
+    plan = plan_of(node("a", zone="1"), node("b", zone="2"), replica, nodes=[0])
+    relocate(plan, {0: 1}, NEVER)
+    assert plan.outcome.placed == {0: placed}
 
 
 def test_pods_keep_greedys_node_if_that_costs_nothing():
