@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ...models.kubernetes.node import Node
 from .arrays import Bools, Ints
 
-_MOST_CHOICES: Final = 64
+_MAX_CHOICES: Final = 64
 
 
 class Bins:
@@ -94,7 +94,7 @@ class Domains:
         """Return the nodes in the chosen ones of all domains; bool[N], shared by equal choices."""
         found = self._chosen.get(chosen)
         if found is None:
-            if len(self._chosen) >= _MOST_CHOICES:
+            if len(self._chosen) >= _MAX_CHOICES:
                 self._chosen.clear()
             found = self._chosen[chosen] = self.to_nodes(np.array(chosen, dtype=np.bool_), missing=False)
         return found

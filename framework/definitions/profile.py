@@ -165,9 +165,9 @@ class Profile:
 def _merge(defaults: Sequence[PluginRef], custom: PluginSet) -> list[PluginRef]:
     """Apply a profile's set to the defaults: a plugin named again keeps its place, a new one comes last."""
     disabled = {ref.name for ref in custom.disabled}
-    again = {ref.name: ref for ref in custom.enabled}
-    kept = [] if "*" in disabled else [ref for ref in defaults if ref.name not in disabled]
-    merged = [again.get(ref.name, ref) for ref in kept]
+    overrides = {ref.name: ref for ref in custom.enabled}
+    retained = [] if "*" in disabled else [ref for ref in defaults if ref.name not in disabled]
+    merged = [overrides.get(ref.name, ref) for ref in retained]
     replaced = {ref.name for ref in merged}
     return merged + [ref for ref in custom.enabled if ref.name not in replaced]
 
@@ -187,16 +187,18 @@ def _expand(
 
 
 def _check(
-    profile: KubeSchedulerProfile, refs: Iterable[tuple[str, PluginRef]], known: Mapping[str, PluginEntry]
+    profile: KubeSchedulerProfile, refs: Iterable[tuple[str, PluginRef]], available: Mapping[str, PluginEntry]
 ) -> None:
     seen: set[tuple[str, str]] = set()
     for point, ref in refs:
         where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}: plugins.{spelled(point)}"
-        if ref.name not in known:
-            listed = ", ".join(known)
+        if ref.name not in available:
+            listed = ", ".join(available)
             raise KubestowError(f"{where}: unknown plugin {ref.name!r}; choose from {listed}")
-        if point != _MULTI_POINT and point not in known[ref.name].points:
-            points = ", ".join(spelled(own) for own in POINTS if own in known[ref.name].points)
+        if point != _MULTI_POINT and point not in available[ref.name].points:
+            points = ", ".join(
+                spelled(each_point) for each_point in POINTS if each_point in available[ref.name].points
+            )
             raise KubestowError(
                 f"{where}: plugin {ref.name} has no extension point {spelled(point)!r}; it has {points}"
             )
@@ -223,7 +225,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
         kube-scheduler does not start with such a profile.
     """
     plugins = profile.plugins
-    known = release.enabling(gates.on).plugins
+    available = release.enabling(gates.on).plugins
     sets: dict[str, PluginSet] = {point: getattr(plugins, point) for point in POINTS}
     sets[_MULTI_POINT] = plugins.multi_point
     if plugins.queue_sort.enables(_COSCHEDULING) or plugins.multi_point.enables(_COSCHEDULING):
@@ -231,14 +233,14 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
     for point, chosen in sets.items():
         enabled = tuple(ref for ref in chosen.enabled if ref.name not in _OUTSIDE_POD_CYCLE)
         sets[point] = chosen.model_copy(update={"enabled": enabled})
-    _check(profile, ((point, ref) for point, chosen in sets.items() for ref in chosen.enabled), known)
+    _check(profile, ((point, ref) for point, chosen in sets.items() for ref in chosen.enabled), available)
     defaults = [
         PluginRef(name=entry.name, weight=entry.weight)
-        for entry in known.values()
+        for entry in available.values()
         if entry.gate is None or gates.enabled(entry.gate)
     ]
     multi = _merge(defaults, sets[_MULTI_POINT])
-    points = {point: _expand(point, sets[point], multi, known) for point in POINTS}
+    points = {point: _expand(point, sets[point], multi, available) for point in POINTS}
     where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}"
     if points[QUEUE_SORT] != (names.PRIORITY_SORT,):
         raise KubestowError(f"{where}: plugins.queueSort: exactly {names.PRIORITY_SORT} must be enabled")
@@ -246,20 +248,20 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
         raise KubestowError(f"{where}: plugins.bind: {names.DEFAULT_BINDER} must be enabled")
     weights: dict[str, int] = {}
     for ref in (*sets[SCORE].enabled, *multi):
-        if SCORE in known[ref.name].points:
+        if SCORE in available[ref.name].points:
             weights.setdefault(ref.name, ref.weight or 1)
     return Profile(
         scheduler_name=profile.scheduler_name,
         points=points,
         weights={name: weights.get(name, 1) for name in points[SCORE]},
-        plugins=known,
+        plugins=available,
         workload_cycle=_workload_cycle(profile, release),
         configured=profile,
     )
 
 
 def _workload_cycle(profile: KubeSchedulerProfile, release: Release) -> WorkloadCycle:
-    """Return the text of the workload cycle that a profile chooses."""
+    """Return the variant of the workload cycle that a profile selects."""
     args = cast("GangSchedulingArgs", profile.args(names.GANG_SCHEDULING))
     if args.workload_cycle == "Proposal":
         return PROPOSAL
@@ -276,5 +278,5 @@ def profiles_of(
     configured = (configuration or KubeSchedulerConfiguration()).profiles
     try:
         return {profile.scheduler_name: expand(profile, release, gates) for profile in configured}
-    except KubestowError as fault:
-        raise KubestowError(f"{file}: {fault}" if file else str(fault)) from None
+    except KubestowError as error:
+        raise KubestowError(f"{file}: {error}" if file else str(error)) from None

@@ -61,12 +61,12 @@ def by_name(table: str, items: Iterable[N]) -> dict[str, N]:
     RegistryError
         If a name occurs twice.
     """
-    found: dict[str, N] = {}
+    table_items: dict[str, N] = {}
     for item in items:
-        if item.name in found:
+        if item.name in table_items:
             raise RegistryError(f"{table}: {item.name} is listed twice; remove one")
-        found[item.name] = item
-    return found
+        table_items[item.name] = item
+    return table_items
 
 
 def check_points(entries: Iterable[PluginEntry], points: Sequence[str]) -> None:
@@ -95,12 +95,12 @@ def agree(table: str, registered: Iterable[str], entries: Iterable[str], because
     RegistryError
         With the first plugin that is missing or too many; `because` says which entries belong there.
     """
-    there, wanted = dict.fromkeys(registered), dict.fromkeys(entries)
-    for name in wanted:
-        if name not in there:
+    present, expected = dict.fromkeys(registered), dict.fromkeys(entries)
+    for name in expected:
+        if name not in present:
             raise RegistryError(f"{table}: {name} is missing; its entry in PLUGINS {because}")
-    for name in there:
-        if name not in wanted:
+    for name in present:
+        if name not in expected:
             raise RegistryError(
                 f"{table}: {name} is registered, but no entry in PLUGINS of that name {because}"
             )

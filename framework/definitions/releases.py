@@ -111,15 +111,15 @@ class Release:
     @property
     def plugins(self) -> dict[str, PluginEntry]:
         """The default profile's plugins in upstream's order."""
-        found: dict[str, PluginEntry] = {}
+        entries: dict[str, PluginEntry] = {}
         for name, entry in PLUGINS.items():
             if name in self.absent:
                 continue
             points = entry.points - self.absent_points.get(name, frozenset())
             scores_storage = name == names.VOLUME_BINDING and self.gates.get("StorageCapacityScoring")
             weight = 1 if scores_storage else entry.weight
-            found[name] = entry._replace(points=points, weight=weight if SCORE in points else 0)
-        return found
+            entries[name] = entry._replace(points=points, weight=weight if SCORE in points else 0)
+        return entries
 
 
 PROPOSED_GATES: Final = frozenset(

@@ -61,10 +61,10 @@ class ObjectStore:
         if pod.is_terminal:
             return
         if node := pod.spec.node_name:
-            there = self._on_node.get(node)
-            if there is None:
-                there = self._on_node[node] = {}
-            there[key] = pod
+            on_node = self._on_node.get(node)
+            if on_node is None:
+                on_node = self._on_node[node] = {}
+            on_node[key] = pod
         if (group := group_name(pod)) is not None:
             self._in_group.setdefault(group, {})[key] = pod
 
@@ -81,13 +81,13 @@ class ObjectStore:
 
     def _leave_node_and_group(self, key: str, before: Pod) -> None:
         if node := before.spec.node_name:
-            there = self._on_node.get(node)
-            if there is not None:
-                there.pop(key, None)
+            on_node = self._on_node.get(node)
+            if on_node is not None:
+                on_node.pop(key, None)
         if self._in_group and (group := group_name(before)) is not None and group in self._in_group:
-            left = self._in_group[group]
-            left.pop(key, None)
-            if not left:
+            members = self._in_group[group]
+            members.pop(key, None)
+            if not members:
                 del self._in_group[group]
 
     def _leave_places(self, before: KubeObject | None) -> None:
@@ -103,8 +103,8 @@ class ObjectStore:
 
     def get(self, model: type[T], key: str) -> T | None:
         """Return the object of a class by its key (`namespace/name`, or `name`), or None."""
-        found = self._kinds.get(_kind(model), _EMPTY).get(key)
-        return found if isinstance(found, model) else None
+        item = self._kinds.get(_kind(model), _EMPTY).get(key)
+        return item if isinstance(item, model) else None
 
     def pod(self, key: str) -> Pod | None:
         """Return a pod by its key, or None."""

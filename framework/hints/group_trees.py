@@ -70,7 +70,7 @@ class GroupTrees:
         if not self._parents.complete(path):
             return self._parents.waits(name.key, {}) or ""
         children: dict[str, tuple[Child, ...]] = {}
-        known: dict[str, int] = {}
+        member_counts: dict[str, int] = {}
         open_ = [path[-1]]
         while open_:
             key = open_.pop()
@@ -79,9 +79,9 @@ class GroupTrees:
                 if child.composite:
                     open_.append(child.key)
                 else:
-                    known[child.key] = len(self._objects.members(_group(child.key)))
+                    member_counts[child.key] = len(self._objects.members(_group(child.key)))
         tree = Hierarchy(self._parents.composites, self._parents.pod_groups, children)
-        return tree.waits(name.key, known) or ""
+        return tree.waits(name.key, member_counts) or ""
 
     def groups(self, unit: UnitName) -> Iterator[GroupName]:
         """Yield the PodGroups of a tree, parents' before children's; a group by itself is its only one."""
@@ -95,11 +95,11 @@ class GroupTrees:
     def nodes(self, tree: TreeName) -> Iterator[PodGroup | CompositePodGroup]:
         """Yield the objects of a tree, the root first, parents before children."""
         root = self._objects.get(CompositePodGroup, tree.key)
-        found: list[PodGroup | CompositePodGroup] = [] if root is None else [root]
-        for item in found:  # it grows; no circle hangs from a root
+        items: list[PodGroup | CompositePodGroup] = [] if root is None else [root]
+        for item in items:  # it grows; no circle hangs from a root
             yield item
             if isinstance(item, CompositePodGroup):
-                found += self._objects.parts(item.key)
+                items += self._objects.parts(item.key)
 
     def members(self, unit: UnitName) -> list[Pod]:
         """Return the pods of a group, or of all groups of a tree, that have not finished."""

@@ -114,8 +114,8 @@ def _parse(pod: Pod, terms: Sequence[PodAffinityTerm]) -> list[_Term]:
         if not namespaces and term.namespace_selector is None:
             namespaces = frozenset((pod.namespace,))
         selector = parsed(term.label_selector)
-        wanted = parsed(term.namespace_selector)
-        everywhere = wanted is not None and wanted.matches({})
+        namespace_selector = parsed(term.namespace_selector)
+        everywhere = namespace_selector is not None and namespace_selector.matches({})
         result.append(_Term(term.topology_key, selector, namespaces, everywhere))
     return result
 

@@ -20,8 +20,8 @@ class NodePorts(HintPlugin):
 
     def events_to_register(self) -> tuple[Registration, ...]:
         """Register deleted pods and added nodes."""
-        gone = ClusterEvent(Resource.POD, Action.DELETE)
-        return (Registration(gone, self._after_deletion), Registration(NODE_ADD))
+        event = ClusterEvent(Resource.POD, Action.DELETE)
+        return (Registration(event, self._after_deletion), Registration(NODE_ADD))
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the host ports that the pod wants."""

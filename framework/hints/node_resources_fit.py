@@ -65,25 +65,25 @@ class NodeResourcesFit(HintPlugin):
         return skip("no requested resource was freed")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
-        wanted = self._requests(pod)
-        offered = in_units(new.status.allocatable)
-        short = _lacking(wanted, offered)
+        requests = self._requests(pod)
+        allocatable = in_units(new.status.allocatable)
+        short = _lacking(requests, allocatable)
         if short:
             return skip(f"the pod would not fit even if the node were empty: {short}")
         if old is None:
             return queue("the pod would fit the node if it were empty")
         before = in_units(old.status.allocatable)
-        for name in ("pods", *wanted):
-            if offered.get(name, 0) > before.get(name, 0):
+        for name in ("pods", *requests):
+            if allocatable.get(name, 0) > before.get(name, 0):
                 return queue(f"the node has more allocatable {name}")
         return skip("allocatable did not increase for any requested resource")
 
 
-def _lacking(wanted: Mapping[str, int], offered: Mapping[str, int]) -> str:
+def _lacking(requests: Mapping[str, int], allocatable: Mapping[str, int]) -> str:
     """Return a resource that even an empty node lacks for a pod, or an empty string."""
-    if offered.get("pods", 0) < 1:
+    if allocatable.get("pods", 0) < 1:
         return "pods"
-    return next((name for name, amount in wanted.items() if amount > offered.get(name, 0)), "")
+    return next((name for name, amount in requests.items() if amount > allocatable.get(name, 0)), "")
 
 
 def _ignored(name: str, args: NodeResourcesFitArgs) -> bool:

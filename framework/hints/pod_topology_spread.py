@@ -52,13 +52,13 @@ class PodTopologySpread(HintPlugin):
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the pod's namespace, its constraints as JSON, and the labels that go into them."""
-        own = [c for c in pod.spec.topology_spread_constraints if c.is_hard]
-        if not own and not pod.spec.topology_spread_constraints and self._default_constraints():
+        explicit = [c for c in pod.spec.topology_spread_constraints if c.is_hard]
+        if not explicit and not pod.spec.topology_spread_constraints and self._default_constraints():
             # Defaults depend on services and controllers, which come and go.
             return identity(pod)
-        keys = sorted({key for c in own for key in c.match_label_keys})
+        keys = sorted({key for c in explicit for key in c.match_label_keys})
         labels = tuple((key, pod.metadata.labels.get(key)) for key in keys)
-        return (pod.namespace, tuple(c.model_dump_json() for c in own), labels)
+        return (pod.namespace, tuple(c.model_dump_json() for c in explicit), labels)
 
     def _default_constraints(self) -> tuple[TopologySpreadConstraint, ...]:
         """Return the profile's hard default constraints; upstream's own defaults are soft."""
@@ -76,8 +76,8 @@ class PodTopologySpread(HintPlugin):
             If a selector cannot be parsed.
         """
         if pod.spec.topology_spread_constraints:
-            own = (c for c in pod.spec.topology_spread_constraints if c.is_hard)
-            return tuple(self._parse(c, _merged(c, pod.metadata.labels, self._merge_keys)) for c in own)
+            explicit = (c for c in pod.spec.topology_spread_constraints if c.is_hard)
+            return tuple(self._parse(c, _merged(c, pod.metadata.labels, self._merge_keys)) for c in explicit)
         defaults = self._default_constraints()
         if not defaults:
             return ()

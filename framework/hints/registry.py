@@ -87,13 +87,15 @@ def registrations(plugin: HintPlugin, *, hints: bool = True) -> tuple[Registrati
         added nodes is also registered for label and taint changes, because the node pre-check may have
         filtered out the addition.
     """
-    own = plugin.events_to_register()
-    waits_for_nodes = any(_about_node(item, Action.ADD) for item in own)
+    declared = plugin.events_to_register()
+    waits_for_nodes = any(_about_node(item, Action.ADD) for item in declared)
     if not hints:
-        return tuple(Registration(_widened(item.event) if waits_for_nodes else item.event) for item in own)
-    if waits_for_nodes and not any(_about_node(item, Action.UPDATE_NODE_TAINT) for item in own):
-        return (*own, Registration(NODE_TAINT, None, automatic=True))
-    return own
+        return tuple(
+            Registration(_widened(item.event) if waits_for_nodes else item.event) for item in declared
+        )
+    if waits_for_nodes and not any(_about_node(item, Action.UPDATE_NODE_TAINT) for item in declared):
+        return (*declared, Registration(NODE_TAINT, None, automatic=True))
+    return declared
 
 
 def _about_node(item: Registration, action: Action) -> bool:
@@ -159,16 +161,16 @@ class HintMap:
 
     def matching(self, event: ClusterEvent) -> Sequence[tuple[str, Registration]]:
         """Return the plugins that wait for an event, in the profile's order, with their registrations."""
-        found = self._matching.get(event)
-        if found is None:
-            found = tuple(
+        matching = self._matching.get(event)
+        if matching is None:
+            matching = tuple(
                 (name, item)
                 for name, items in self._registered.items()
                 for item in items
                 if matches(item.event, event)
             )
-            self._matching[event] = found
-        return found
+            self._matching[event] = matching
+        return matching
 
     def waits(self, plugin: str, event: ClusterEvent) -> bool:
         """Whether a plugin registered an event."""

@@ -19,8 +19,8 @@ class SchedulingGates(HintPlugin):
 
     def events_to_register(self) -> tuple[Registration, ...]:
         """Register the removal of the last gate."""
-        gone = ClusterEvent(Resource.POD, Action.UPDATE_POD_SCHEDULING_GATES_ELIMINATED)
-        return (Registration(gone, self._after_gates),)
+        event = ClusterEvent(Resource.POD, Action.UPDATE_POD_SCHEDULING_GATES_ELIMINATED)
+        return (Registration(event, self._after_gates),)
 
     def _after_gates(self, pod: Pod, old: Pod | None, new: Pod) -> QueueingHint:
         if identity(new) != identity(pod):

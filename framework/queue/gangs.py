@@ -53,12 +53,14 @@ class Gangs:
         if self.trees.is_part(name):
             return self.trees.waits(name)
         spec = self._spec(name)
-        there = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None
+        has_workload = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None
         gang = spec.scheduling_policy.gang if spec is not None else None
-        known = sum(map(self._counts, self._objects.members(name)))
-        least = gang.min_count if gang is not None else None
+        n_members = sum(map(self._counts, self._objects.members(name)))
+        min_count = gang.min_count if gang is not None else None
         return (
-            missing_of_group(name, exists=spec is not None, workload=there, min_count=least, n_members=known)
+            missing_of_group(
+                name, exists=spec is not None, workload=has_workload, min_count=min_count, n_members=n_members
+            )
             or ""
         )
 

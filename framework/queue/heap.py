@@ -41,16 +41,16 @@ class PodHeap:
 
     def get(self, key: str) -> QueuedPod | None:
         """Return a pod by its key, or None."""
-        found = self.by_key.get(key)
-        return None if found is None else found[1]
+        entry = self.by_key.get(key)
+        return None if entry is None else entry[1]
 
     def peek(self) -> QueuedPod | None:
         """Return the first pod without taking it, or None."""
         while self._heap:
             order, key = self._heap[0]
-            found = self.by_key.get(key)
-            if found is not None and found[0] == order:
-                return found[1]
+            entry = self.by_key.get(key)
+            if entry is not None and entry[0] == order:
+                return entry[1]
             heapq.heappop(self._heap)  # taken by its key, or moved
         return None
 
@@ -66,8 +66,8 @@ class PodHeap:
 
     def remove(self, key: str) -> QueuedPod | None:
         """Take a pod by its key; None if it is not here."""
-        found = self.by_key.pop(key, None)
-        return None if found is None else found[1]
+        entry = self.by_key.pop(key, None)
+        return None if entry is None else entry[1]
 
     def pods(self) -> list[QueuedPod]:
         """Return all pods in their order."""

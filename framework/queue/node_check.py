@@ -17,12 +17,12 @@ from ..index.taints import tolerates
 
 def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> bool:
     """Whether a pod passes the quick checks: resources, selector, name, ports and NoSchedule taints."""
-    there = objects.pods_on(node.name).values()
+    pods = objects.pods_on(node.name).values()
     return (
-        _has_room(pod, node, list(there), gates)
+        _has_room(pod, node, list(pods), gates)
         and selects(pod, node)
         and pod.spec.node_name in (None, "", node.name)
-        and not any(conflict(host_ports(pod), host_ports(other)) for other in there)
+        and not any(conflict(host_ports(pod), host_ports(other)) for other in pods)
         and not any(
             taint.effect == "NoSchedule" and not any(tolerates(t, taint, gates) for t in pod.spec.tolerations)
             for taint in node.spec.taints
@@ -30,15 +30,15 @@ def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> 
     )
 
 
-def _has_room(pod: Pod, node: Node, there: list[Pod], gates: FeatureGates) -> bool:
-    offered = in_units(node.status.allocatable)
-    if len(there) + 1 > offered.get("pods", 0):
+def _has_room(pod: Pod, node: Node, pods: list[Pod], gates: FeatureGates) -> bool:
+    allocatable = in_units(node.status.allocatable)
+    if len(pods) + 1 > allocatable.get("pods", 0):
         return False
-    taken: Counter[str] = Counter()
-    for other in there:
-        taken.update(held_requests(other, gates))
+    used: Counter[str] = Counter()
+    for other in pods:
+        used.update(held_requests(other, gates))
     return all(
-        not amount or amount <= offered.get(name, 0) - taken[name]
+        not amount or amount <= allocatable.get(name, 0) - used[name]
         for name, amount in pod_requests(pod).items()
     )
 

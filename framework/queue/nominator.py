@@ -25,10 +25,10 @@ class Nominator:
         """
         if self._node_of:
             self.delete(pod)
-        wanted = node if node is not None else (pod.status.nominated_node_name or "")
-        if wanted and not pod.spec.node_name:
-            self._node_of[identity(pod)] = wanted
-            self._pods.setdefault(wanted, {})[identity(pod)] = pod
+        nominated_node = node if node is not None else (pod.status.nominated_node_name or "")
+        if nominated_node and not pod.spec.node_name:
+            self._node_of[identity(pod)] = nominated_node
+            self._pods.setdefault(nominated_node, {})[identity(pod)] = pod
 
     def update(self, old: Pod | None, new: Pod) -> None:
         """Record a pod's new version; a local nomination survives an update that has none."""

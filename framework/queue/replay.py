@@ -107,11 +107,11 @@ class _Replay:
                     listed.add((time, step.op))
                 continue
             try:
-                answer = self._operations[step.op](step)
+                output = self._operations[step.op](step)
             except InputError as error:
                 place = f"{self._timeline.name}: step {number}"
                 raise InputError(self._timeline.file, place, error.field, error.message) from None
-            yield {**_kept(step), **answer, **self._state()}
+            yield {**_kept(step), **output, **self._state()}
 
     def _event(self, step: Step) -> dict[str, Any]:
         happened = self._handlers.change(step.old, step.new)
@@ -123,8 +123,8 @@ class _Replay:
             return {"poppedFrom": "nothing"}
         together = self._queue.pull_group(popped.item) if self._as_one else []
         self._popped.update((item.key, item) for item in (popped.item, *together))
-        answer = {"popped": popped.item.key, "poppedFrom": "backoff" if popped.early else "active"}
-        return {**answer, "poppedWith": _keys(together)} if together else answer
+        output = {"popped": popped.item.key, "poppedFrom": "backoff" if popped.early else "active"}
+        return {**output, "poppedWith": _keys(together)} if together else output
 
     def _take(self, step: Step) -> QueuedPod:
         item = self._popped.pop(step.pod, None)

@@ -52,34 +52,34 @@ class Judge:
 
     def of_interest(self, event: ClusterEvent) -> bool:
         """Whether any plugin waits for an event."""
-        found = self._interest.get(event)
-        if found is None:
-            found = event.is_wildcard or any(hints.matching(event) for hints in self.hints.values())
-            self._interest[event] = found
-        return found
+        is_relevant = self._interest.get(event)
+        if is_relevant is None:
+            is_relevant = event.is_wildcard or any(hints.matching(event) for hints in self.hints.values())
+            self._interest[event] = is_relevant
+        return is_relevant
 
     def ask(
-        self, plugin: str, registration: Registration, item: QueuedPod, happened: Occurrence, pods: int = 1
+        self, plugin: str, registration: Registration, item: QueuedPod, occurrence: Occurrence, pods: int = 1
     ) -> bool:
         """Call one hint for a pod that represents several; return whether it answers Queue."""
-        answer, failed = ask(registration.function, item.pod, happened.old, happened.new)
+        answer, failed = ask(registration.function, item.pod, occurrence.old, occurrence.new)
         verdict = "Error" if failed else answer.text
-        self._counts.hints[plugin, str(happened.event), verdict] += pods
+        self._counts.hints[plugin, str(occurrence.event), verdict] += pods
         self._counts.evaluations += 1
         return answer.queue
 
-    def worth(self, item: QueuedPod, happened: Occurrence) -> Strategy:
+    def worth(self, item: QueuedPod, occurrence: Occurrence) -> Strategy:
         """Return how one pod goes back into the queue because of an event."""
         rejectors = item.rejectors
         if not rejectors:
             return Strategy.AFTER_BACKOFF
-        if happened.event.is_wildcard:
+        if occurrence.event.is_wildcard:
             # One that names a pod is meant for that pod.
-            other = isinstance(happened.new, Pod) and identity(happened.new) != item.uid
+            other = isinstance(occurrence.new, Pod) and identity(occurrence.new) != item.uid
             return Strategy.SKIP if other else Strategy.AFTER_BACKOFF
         strategy = Strategy.SKIP
-        for plugin, registration in self.hints[item.scheduler].matching(happened.event):
-            if plugin in rejectors and self.ask(plugin, registration, item, happened):
+        for plugin, registration in self.hints[item.scheduler].matching(occurrence.event):
+            if plugin in rejectors and self.ask(plugin, registration, item, occurrence):
                 if plugin in item.pending_plugins:
                     return Strategy.IMMEDIATELY
                 if not item.pending_plugins:
@@ -87,7 +87,7 @@ class Judge:
                 strategy = Strategy.AFTER_BACKOFF
         return strategy
 
-    def woken(self, waiting: UnschedulablePods, happened: Occurrence) -> dict[QueuedPod, Strategy]:
+    def woken(self, waiting: UnschedulablePods, occurrence: Occurrence) -> dict[QueuedPod, Strategy]:
         """Find all waiting pods that an event wakes.
 
         Only the groups of plugins registered for the event are considered, each of them once.
@@ -99,11 +99,11 @@ class Judge:
         """
         if not len(waiting):
             return {}
-        survey = _Survey(self, waiting, happened)
-        event = happened.event
+        survey = _Survey(self, waiting, occurrence)
+        event = occurrence.event
         highest: int | None = None
-        if happened.audience is Audience.LOWER_OR_EQUAL and isinstance(happened.old, Pod):
-            highest = happened.old.priority
+        if occurrence.audience is Audience.LOWER_OR_EQUAL and isinstance(occurrence.old, Pod):
+            highest = occurrence.old.priority
         for scheduler, hints in self.hints.items():
             for plugin, registration in hints.matching(event):
                 for group in waiting.groups(scheduler, plugin):
@@ -118,27 +118,27 @@ class Judge:
 class _Survey:
     """The evaluation of one event, group by group. A settled pod is not evaluated again."""
 
-    def __init__(self, judge: Judge, waiting: UnschedulablePods, happened: Occurrence) -> None:
+    def __init__(self, judge: Judge, waiting: UnschedulablePods, occurrence: Occurrence) -> None:
         self.found: dict[QueuedPod, Strategy] = {}
         self._judge = judge
         self._waiting = waiting
-        self._happened = happened
+        self._occurrence = occurrence
         self._settled: set[QueuedPod] = set()
         self._n_settled: Counter[Group] = Counter()
-        changed = happened.new if happened.new is not None else happened.old
+        changed = occurrence.new if occurrence.new is not None else occurrence.old
         self._own = changed.key if isinstance(changed, Pod) else ""
 
     def ask(self, plugin: str, registration: Registration, group: Group) -> None:
         """Evaluate the changed pod individually, and all other pods of a group together."""
-        own = group.pods.get(self._own)
-        if own is not None and own in self._settled:
-            own = None
-        others = len(group.pods) - self._n_settled[group] - (own is not None)
-        if own is not None and self._judge.ask(plugin, registration, own, self._happened):
-            self._wake(own, plugin)
+        changed_pod = group.pods.get(self._own)
+        if changed_pod is not None and changed_pod in self._settled:
+            changed_pod = None
+        others = len(group.pods) - self._n_settled[group] - (changed_pod is not None)
+        if changed_pod is not None and self._judge.ask(plugin, registration, changed_pod, self._occurrence):
+            self._wake(changed_pod, plugin)
         if others:
             one = next(item for item in group.pods.values() if item.key != self._own)
-            if self._judge.ask(plugin, registration, one, self._happened, others):
+            if self._judge.ask(plugin, registration, one, self._occurrence, others):
                 for item in group.pods.values():
                     if item.key != self._own and item not in self._settled:
                         self._wake(item, plugin)

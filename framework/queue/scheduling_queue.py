@@ -276,8 +276,8 @@ class SchedulingQueue:
             internal error.
         """
         latest = self.objects.get(Pod, item.key)
-        gone = latest is None or identity(latest) != item.uid or bool(latest.spec.node_name)
-        if latest is None or gone or item.key in self._transitions:
+        is_stale = latest is None or identity(latest) != item.uid or bool(latest.spec.node_name)
+        if latest is None or is_stale or item.key in self._transitions:
             self.done(item)
             return
         item.pod = latest

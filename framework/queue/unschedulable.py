@@ -59,10 +59,10 @@ class UnschedulablePods:
     def put(self, item: QueuedPod) -> None:
         """Add a pod, or note that its version, its rejectors or its gate changed."""
         key = item.key
-        kept = self.by_key.get(key) is item and not item.gated and key in self._ungated
+        keeps_position = self.by_key.get(key) is item and not item.gated and key in self._ungated
         self._leave_groups(key)
         self.by_key[key] = item
-        if not kept:
+        if not keeps_position:
             self._ungated.pop(key, None)
             if not item.gated:
                 self._ungated[key] = item
@@ -129,6 +129,6 @@ def _traits(item: QueuedPod, plugin: str, hints: HintMap) -> Hashable:
     if item.traits_of is not item.pod:
         item.traits, item.traits_of = {}, item.pod
     if plugin not in item.traits:
-        asked = hints.plugin(plugin)
-        item.traits[plugin] = () if asked is None else asked.traits(item.pod)
+        hint_plugin = hints.plugin(plugin)
+        item.traits[plugin] = () if hint_plugin is None else hint_plugin.traits(item.pod)
     return item.traits[plugin]

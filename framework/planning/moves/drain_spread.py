@@ -58,7 +58,7 @@ class DrainSpread:
             repelled = (
                 rolling and first_untolerated([CORDON_TAINT], pod.spec.tolerations, cluster.gates) is not None
             )
-            found = [
+            constraints = [
                 _Constraint(
                     c,
                     eligible_nodes(cluster, i, c),
@@ -67,8 +67,8 @@ class DrainSpread:
                 )
                 for c in hard_constraints(cluster, i)
             ]
-            if any(c.honours_cordon or c.yields for c in found):
-                self.strict[i], self._constraints[i] = pod, found
+            if any(c.honours_cordon or c.yields for c in constraints):
+                self.strict[i], self._constraints[i] = pod, constraints
 
     def softened(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot in which the constraints that are checked here only score."""
@@ -76,10 +76,10 @@ class DrainSpread:
         for i, pod in self.strict.items():
             # Any constraint of the pod's own switches the profile's defaults off.
             key = self._constraints[i][0].parsed.topology_key
-            own = pod.spec.topology_spread_constraints or (
+            explicit = pod.spec.topology_spread_constraints or (
                 TopologySpreadConstraint(max_skew=1, topology_key=key, when_unsatisfiable=SOFT),
             )
-            soft = tuple(c.model_copy(update={"when_unsatisfiable": SOFT}) for c in own)
+            soft = tuple(c.model_copy(update={"when_unsatisfiable": SOFT}) for c in explicit)
             changed[pod.key] = with_spec(pod, topology_spread_constraints=soft)
         return replace(snapshot, pods=tuple(changed.get(pod.key, pod) for pod in snapshot.pods))
 

@@ -21,15 +21,19 @@ Choose = Callable[[State, int, Bools], int]
 
 
 def place_replacements(
-    rules: MoveRules, state: State, homes: Mapping[int, int], choose: Choose, uncordoned: Bools | None = None
+    rules: MoveRules,
+    state: State,
+    initial_nodes: Mapping[int, int],
+    choose: Choose,
+    uncordoned: Bools | None = None,
 ) -> list[Bind]:
-    """Bind as many replacements as possible, each away from its node in `homes`; the state is changed."""
+    """Bind as many replacements as possible in `state`, none on its node in `initial_nodes`."""
     numbers = np.arange(rules.cluster.n_nodes)
 
     def attempt(pods: Iterable[int], untried: Bools) -> list[Bind]:
         binds: list[Bind] = []
         for pod in pods:
-            allowed = rules.nodes(state, pod, uncordoned) & (numbers != homes[pod])
+            allowed = rules.nodes(state, pod, uncordoned) & (numbers != initial_nodes[pod])
             if (node := choose(state, pod, allowed if binds else allowed & untried)) >= 0:
                 state.place(pod, node, framework_for(rules.cluster, pod).reserve(state, pod, node))
                 binds.append(Bind(pod, node))
@@ -50,7 +54,7 @@ def place_replacements(
         return [] if partial is None else attempt(pods, partial)
 
     cohorts: dict[int, list[int]] = defaultdict(list)
-    for pod in homes:
+    for pod in initial_nodes:
         cohorts[rules.cohort.get(pod, pod)].append(pod)
     with rules.reserving(state):
         return [bind for pods in cohorts.values() for bind in together(pods)]
