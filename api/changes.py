@@ -221,7 +221,7 @@ def rebalance(
     from ..models.moves import MoveOptions
     from ..planners.apply.execution import with_execution
     from ..planners.disruption.rebalance.api import rebalance as search_moves
-    from ..planners.disruption.rebalance.round import MoveWishes
+    from ..planners.disruption.rebalance.round import MoveRequest
 
     one_of("goal", goal, GOALS)
     if max_moves is not None:
@@ -229,7 +229,7 @@ def rebalance(
     text("price", price)
     if least is not None:
         one_of("least", least, ("memory",))
-    request = MoveWishes(
+    request = MoveRequest(
         goal=goal, most=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
     )
     options, cluster = search_options(search), cluster_from(instance)

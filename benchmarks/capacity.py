@@ -11,7 +11,7 @@ from kubestow.models.kubernetes.node import ZONE
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveWishes
+from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register
@@ -37,7 +37,7 @@ def catalogue(snapshot: Snapshot) -> Catalogue:
 
 
 def _free(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
-    found = rebalance(snapshot, MoveWishes(goal="free-nodes"), SolveOptions(time_limit=seconds))
+    found = rebalance(snapshot, MoveRequest(goal="free-nodes"), SolveOptions(time_limit=seconds))
     nodes, moves = found.optimal.tiers[:2]
     python = os.environ.get("KUBESTOW_REBALANCER_PYTHON")
     return {

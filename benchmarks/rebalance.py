@@ -7,7 +7,7 @@ from kubestow.instances.generators.generated import half_used
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.results.rebalance import MoveGoal, Rebalancing
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveWishes
+from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 from .registry import BenchSpec, Column, register
@@ -16,7 +16,7 @@ from .registry import BenchSpec, Column, register
 def measure(nodes: int, goal: MoveGoal, waiting: int, seconds: float) -> dict[str, Any]:
     """Search the moves of one generated cluster."""
     snapshot = snapshot_of(half_used(nodes, seed=1, waiting=waiting))
-    wishes = MoveWishes(goal=goal, price="example.com/price" if goal == "cheapest" else "")
+    wishes = MoveRequest(goal=goal, price="example.com/price" if goal == "cheapest" else "")
     begin = process_time()
     found = rebalance(snapshot, wishes, SolveOptions(time_limit=seconds, workers=2))
     spent = process_time() - begin

@@ -22,9 +22,9 @@ from kubestow.framework.state.moves import Move
 from kubestow.models.kubernetes.node import HOSTNAME
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.disruption.rebalance.assignment import Relocations
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_error
 from kubestow.planners.disruption.rebalance.order import greedy_order
-from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.planners.disruption.rebalance.value import free_nodes
 from kubestow.planners.packing.exclusion import conflicts
@@ -33,7 +33,7 @@ from kubestow.planners.packing.placement import Placement
 
 def free(snapshot: Snapshot, seconds: float, python: str) -> str:
     """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
-    round_ = move_round(snapshot, MoveWishes(goal="free-nodes"))
+    round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
     mobility = round_.mobility
     at = Placement(build_problem(round_.cluster, mobility=mobility), 0)
     data = json.dumps({**_encode(at, mobility), "seconds": math.ceil(seconds)})
@@ -47,7 +47,7 @@ def free(snapshot: Snapshot, seconds: float, python: str) -> str:
         for p, node in json.loads(result.read_text()).items():
             at.node[int(p)] = int(node)
     moves = _ordered(at, mobility)
-    if fault := replay_fault(at.problem, moves):
+    if fault := replay_error(at.problem, moves):
         raise RuntimeError(fault)
     outcome, end = outcome_of(at.problem, moves)
     claimed = np.setdiff1d(np.flatnonzero(~mobility.kept), at.node)
@@ -66,7 +66,7 @@ def _encode(at: Placement, mobility: Mobility) -> dict[str, Any]:
         if key == HOSTNAME and (members := (one & other)[cluster.unit_of[at.pods]]).any():
             apart[k] = [str(p) for p in np.flatnonzero(members)]
     for p, pod in enumerate(at.pods.tolist()):
-        mask = at.allowed[at.kind[p]] & mobility.rules.nodes(at.problem.state, pod)
+        mask = at.allowed[at.pod_class[p]] & mobility.rules.nodes(at.problem.state, pod)
         for key in {rule.topology_key for rule in hard_constraints(cluster, pod)} - {HOSTNAME}:
             mask &= cluster.domains(key).ids == cluster.domains(key).ids[at.origin[p]]
         mask[at.origin[p]] = True
@@ -85,8 +85,8 @@ def _ordered(at: Placement, mobility: Mobility) -> list[Move]:
     """Order the moves. Without a complete order, pods that cannot reach their target take another."""
     original = {new: old for old, new in mobility.successors.items()}
     leaving = tuple(sorted(original[pod] for pod in at.pods[at.moved]))
-    targets = Counter(zip(at.kind[at.moved].tolist(), at.node[at.moved].tolist(), strict=True))
-    if (order := greedy_order(at.problem, Relocations(leaving, targets))).done:
+    targets = Counter(zip(at.pod_class[at.moved].tolist(), at.node[at.moved].tolist(), strict=True))
+    if (order := greedy_order(at.problem, Relocations(leaving, targets))).is_complete:
         return order.moves
     state, moves, nodes = at.problem.state.copy(), list[Move](), np.arange(len(at.open))
     in_use, queue, exact = mobility.kept | np.isin(nodes, at.node), np.flatnonzero(at.moved).tolist(), True

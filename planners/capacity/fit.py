@@ -31,10 +31,10 @@ if TYPE_CHECKING:
     from .fit_gangs import PlainPods
 
 #: Copies of the first try.
-FIRST: Final = 16
+FIRST_COPIES: Final = 16
 
 #: The most pods of copies that are tried: the supported size of a Kubernetes cluster.
-MOST_PODS: Final = 150_000
+MAX_PODS: Final = 150_000
 
 # The share of the time for the first count of gang pods. A bound that allows only part of one more gang is
 # already a proof, but the search would continue to close the gap.
@@ -44,7 +44,7 @@ _GANG_SHARE: Final = 0.1
 _PLAIN_SHARE: Final = 0.5
 
 # Pods that are tried however short the time limit is.
-_ALWAYS_TRIED: Final = 256
+_MIN_PODS: Final = 256
 
 # Seconds of a search for which no time is left.
 _INSTANT: Final = 1e-6
@@ -72,7 +72,7 @@ class FitOptions:
 def fit(
     snapshot: Snapshot,
     template: Template,
-    wanted: FitOptions,
+    request: FitOptions,
     search: SolveOptions,
     progress: ProgressCallback | None = None,
     *,
@@ -96,37 +96,39 @@ def fit(
     start = monotonic()
     deadline = Deadline(start + search.time_limit)
     admitted, rejection = template.headroom(snapshot)
-    if wanted.ignore_pending:
+    if request.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
-    limits = search.limits if wanted.evict else replace(search.limits, evictions=0)
+    limits = search.limits if request.evict else replace(search.limits, evictions=0)
     search = replace(search, limits=limits)
-    limit = MOST_PODS // template.size if wanted.most is None else wanted.most
+    limit = MAX_PODS // template.size if request.most is None else request.most
     limit = min(limit, admitted)
     number = _beyond_greedy(snapshot, template, limit, limits, watch, deadline)
     share = _GANG_SHARE if template.size > 1 else 1.0
     plain: PlainPods | None = None
 
     def timed(share: float) -> SolveOptions:
-        left = search.time_limit - (monotonic() - start)
-        return replace(search, time_limit=max(share * left, _INSTANT))
+        remaining = search.time_limit - (monotonic() - start)
+        return replace(search, time_limit=max(share * remaining, _INSTANT))
 
     while True:
-        began = monotonic()
-        around = template.beside(snapshot, number)
+        round_start = monotonic()
+        round_ = template.beside(snapshot, number)
         if plain is None and are_plain(template, search):
-            plain = plain_pods_first(snapshot, template, around, timed(_PLAIN_SHARE), progress, watch)
-        known = None if plain is None else plain.known
+            plain = plain_pods_first(snapshot, template, round_, timed(_PLAIN_SHARE), progress, watch)
+        warm_start = None if plain is None else plain.gang_outcome
         stopped = plain is not None and plain.plan.stats.interrupted
         limited = timed(0 if stopped else share)
-        optimal, greedy = solve_both(around.snapshot, limited, progress, watch=watch, known=known)
-        ours = _fitting(optimal, around, template, plain, open_ended=number not in (wanted.most, admitted))
-        if stopped or optimal.stats.interrupted or ours.proven:
+        optimal, greedy = solve_both(round_.snapshot, limited, progress, watch=watch, known=warm_start)
+        fitting = _fitting(
+            optimal, round_, template, plain, open_ended=number not in (request.most, admitted)
+        )
+        if stopped or optimal.stats.interrupted or fitting.proven:
             break
-        if ours.copies < number or number == limit:
+        if fitting.copies < number or number == limit:
             if share == 1.0:
                 break
             share = 1.0
-        elif deadline.remaining < 2 * (monotonic() - began):
+        elif deadline.remaining < 2 * (monotonic() - round_start):
             break
         else:
             number, plain = min(limit, 2 * number), None
@@ -140,25 +142,25 @@ def fit(
         instance=snapshot.name,
         template=template.key,
         pods_per_copy=template.size,
-        waiting="ignored" if wanted.ignore_pending else "first",
-        evict=wanted.evict,
+        waiting="ignored" if request.ignore_pending else "first",
+        evict=request.evict,
         tried=number,
-        enough=ours.copies == wanted.most,
-        rejected=rejection if ours.copies == admitted else None,
-        quotas=_quotas(optimal, around, ours),
-        optimal=ours,
-        greedy=_fitting(greedy, around, template, open_ended=True),
+        enough=fitting.copies == request.most,
+        rejected=rejection if fitting.copies == admitted else None,
+        quotas=_quotas(optimal, round_, fitting),
+        optimal=fitting,
+        greedy=_fitting(greedy, round_, template, open_ended=True),
         limits=optimal.limits,
-        assumptions=tuple(of_fit(snapshot, template.pod, evict=wanted.evict)),
+        assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
     )
 
 
-def _quotas(plan: Plan, around: Round, fitting: Fitting) -> tuple[str, ...]:
-    if fitting.next is None or not around.snapshot.quotas:
+def _quotas(plan: Plan, round_: Round, fitting: Fitting) -> tuple[str, ...]:
+    if fitting.next is None or not round_.snapshot.quotas:
         return ()
     evicted = [item.pod for item in plan.evictions]
-    causes = quotas_after(build_cluster(around.snapshot), plan.placed(), evicted, fitting.next.pod)
+    causes = quotas_after(build_cluster(round_.snapshot), plan.placed(), evicted, fitting.next.pod)
     return tuple(cause.document()["text"] for cause in causes)
 
 
@@ -167,48 +169,48 @@ def _beyond_greedy(
     template: Template,
     limit: int,
     limits: EvictionLimits,
-    watch: ProgressListener,
+    listener: ProgressListener,
     deadline: Deadline,
 ) -> int:
     """Return a number of copies that greedy cannot place in full, unless the limit or time ends first."""
-    number = min(limit, FIRST)
+    number = min(limit, FIRST_COPIES)
     while number < limit:
-        began = monotonic()
-        around = template.beside(replace(snapshot, limits=limits), number)
-        if _copies(solve_greedy_round(around.snapshot, watch=watch).plan, around) < number:
+        round_start = monotonic()
+        round_ = template.beside(replace(snapshot, limits=limits), number)
+        if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < number:
             break
         # Twice the copies must be tried here and then solved by both schedulers.
-        if number * template.size >= _ALWAYS_TRIED and deadline.remaining < 6 * (monotonic() - began):
+        if number * template.size >= _MIN_PODS and deadline.remaining < 6 * (monotonic() - round_start):
             break
         number = min(limit, 2 * number)
     return number
 
 
-def _copies(plan: Plan, around: Round) -> int:
+def _copies(plan: Plan, round_: Round) -> int:
     """Count the copies that a plan places; of a gang the whole copy is placed or nothing of it."""
-    return len({around.copy_of[pod] for pod in plan.placed() if pod in around.copy_of})
+    return len({round_.copy_of[pod] for pod in plan.placed() if pod in round_.copy_of})
 
 
 def _fitting(
-    plan: Plan, around: Round, template: Template, plain: PlainPods | None = None, *, open_ended: bool
+    plan: Plan, round_: Round, template: Template, plain: PlainPods | None = None, *, open_ended: bool
 ) -> Fitting:
-    copies, tried = _copies(plan, around), len(around.copies)
+    copies, queued = _copies(plan, round_), len(round_.copies)
     bound = None
     if plan.scheduler == "optimal":
-        known = (_bound(plan, template), None if plain is None else plain.bounds(plan, template))
-        bound = min((most for most in known if most is not None), default=None)
-        if open_ended and bound == tried:  # more were never in the queue
+        bounds = (_bound(plan, template), None if plain is None else plain.bounds(plan, template))
+        bound = min((upper_bound for upper_bound in bounds if upper_bound is not None), default=None)
+        if open_ended and bound == queued:  # more were never in the queue
             bound = None
-    there = Counter(node for pod, node in plan.placed().items() if pod in around.copy_of)
-    left_out = (pod for pod in plan.unschedulable if pod.pod in around.copy_of)
+    pods_by_node = Counter(node for pod, node in plan.placed().items() if pod in round_.copy_of)
+    unscheduled = (pod for pod in plan.unschedulable if pod.pod in round_.copy_of)
     return Fitting(
         copies=copies,
         bound=bound,
         proven=copies == bound,
-        waiting_scheduled=sum(pod not in around.copy_of for pod in plan.placed()),
-        nodes=tuple(FitNode(node=node, pods=pods) for node, pods in sorted(there.items())),
+        waiting_scheduled=sum(pod not in round_.copy_of for pod in plan.placed()),
+        nodes=tuple(FitNode(node=node, pods=pods) for node, pods in sorted(pods_by_node.items())),
         evictions=plan.evictions,
-        next=next(left_out, None),
+        next=next(unscheduled, None),
     )
 
 

@@ -41,15 +41,15 @@ class PlainPods:
     """
 
     plan: Plan
-    known: Outcome | None
+    gang_outcome: Outcome | None
 
     def bounds(self, plan: Plan, template: Template) -> int | None:
         """Return an upper bound on the gangs, with the higher levels fixed; None if unknown."""
         name = tiers.scheduled(template.level)
-        for ours, theirs in zip(self.plan.tiers, plan.tiers, strict=False):
-            if ours.name == name:
-                return None if ours.bound is None else ours.bound // template.size
-            if not ours.proven or ours.value != theirs.value:
+        for plain_tier, gang_tier in zip(self.plan.tiers, plan.tiers, strict=False):
+            if plain_tier.name == name:
+                return None if plain_tier.bound is None else plain_tier.bound // template.size
+            if not plain_tier.proven or plain_tier.value != gang_tier.value:
                 break
         return None
 
@@ -72,39 +72,39 @@ def plain_pods_first(
     gangs: Round,
     search: SolveOptions,
     progress: ProgressCallback | None,
-    watch: ProgressListener,
+    listener: ProgressListener,
 ) -> PlainPods:
     """Solve the round of some gangs (`Template.beside`) with plain pods in their place."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})
-    alone = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
-    around = alone.beside(snapshot, len(gangs.copies) * template.size)
-    solved = solve_round(around.snapshot, search, progress, watch=watch)
-    return PlainPods(solved.plan, _with_gangs(solved, around, template, gangs, search))
+    ungrouped = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
+    round_ = ungrouped.beside(snapshot, len(gangs.copies) * template.size)
+    solved = solve_round(round_.snapshot, search, progress, watch=listener)
+    return PlainPods(solved.plan, _with_gangs(solved, round_, template, gangs, search))
 
 
 def _with_gangs(
-    solved: SolvedRound, around: Round, template: Template, gangs: Round, search: SolveOptions
+    solved: SolvedRound, round_: Round, template: Template, gangs: Round, search: SolveOptions
 ) -> Outcome | None:
     """Form whole gangs from the copies placed first; None if the result is not a valid plan."""
     cluster = build_cluster(replace(gangs.snapshot, limits=search.limits))
     members = iter([key for copy in gangs.copies for key in copy])
     pods = solved.cluster.pods
-    placed = sum(pods[i].key in around.copy_of for i in solved.outcome.placed)
-    left = placed - placed % template.size
+    placed = sum(pods[i].key in round_.copy_of for i in solved.outcome.placed)
+    remaining = placed - placed % template.size
     moves: list[Move] = []
     for move in solved.outcome.moves:
         if isinstance(move, Bind):
             key = pods[move.pod].key
-            if key in around.copy_of:
-                if not left:
+            if key in round_.copy_of:
+                if not remaining:
                     continue
-                left -= 1
+                remaining -= 1
                 key = next(members)
             moves.append(Bind(cluster.pod_index[key], move.node))
         else:
             moves.append(move)
-    where = {move.pod: move.node for move in moves if isinstance(move, Bind)}
-    gone = dict.fromkeys(move.pod for move in moves if isinstance(move, Leave))
-    outcome = Outcome(tuple(moves), where, {}, gone, solved.outcome.allocations, admissible=True)
-    fault = follow(cluster, moves, outcome.allocations).fault or next(inadmissible(cluster, moves), "")
-    return None if fault else outcome
+    nodes = {move.pod: move.node for move in moves if isinstance(move, Bind)}
+    victims = dict.fromkeys(move.pod for move in moves if isinstance(move, Leave))
+    outcome = Outcome(tuple(moves), nodes, {}, victims, solved.outcome.allocations, admissible=True)
+    error = follow(cluster, moves, outcome.allocations).fault or next(inadmissible(cluster, moves), "")
+    return None if error else outcome

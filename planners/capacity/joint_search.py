@@ -28,7 +28,7 @@ class MasterProblem(Protocol):
 
     excluded: list[Counts]
 
-    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
+    def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         ...
 

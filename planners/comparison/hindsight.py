@@ -19,7 +19,7 @@ from ...models.progress import ProgressListener, unwatched
 from ...solver.deadline import Deadline
 from ...solver.plans.device_allocations import read_allocations
 from ..disruption.rebalance.api import rebalance
-from ..disruption.rebalance.round import MoveWishes
+from ..disruption.rebalance.round import MoveRequest
 from .compare import compare
 from .given_order import GivenOrder
 
@@ -61,7 +61,7 @@ def hindsight(
         rest = replace(options, time_limit=max(until.remaining, 0.01))
         packed = rebalance(
             _free_to_move(snapshot, today.nodes),
-            MoveWishes(goal="free-nodes", options=_ANY),
+            MoveRequest(goal="free-nodes", options=_ANY),
             rest,
             progress,
             watch=watch,

@@ -12,7 +12,7 @@ from ...framework.state.state import State
 from ...solver.api import solve_both
 from ...solver.deadline import Deadline
 from ..disruption.rebalance.api import rebalance
-from ..disruption.rebalance.round import MoveWishes
+from ..disruption.rebalance.round import MoveRequest
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -78,7 +78,7 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
     admitted, interrupted = 0, optimal.stats.interrupted
     if len(optimal.bindings) < len(cluster.pending) and not interrupted:
         rest = replace(options, time_limit=max(until.remaining, options.time_limit / 4))
-        moved = rebalance(snapshot, MoveWishes(goal="admit"), rest)
+        moved = rebalance(snapshot, MoveRequest(goal="admit"), rest)
         interrupted = moved.stats.interrupted
         if moved.optimal.moves:
             admitted = max(0, len(moved.optimal.bindings) - len(moved.heuristic.bindings))

@@ -27,9 +27,9 @@ def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools,
     """
     classes = problem.asking(names.NODE_PORTS, problem.asking(names.INTER_POD_AFFINITY, problem.classes))
     units = problem.cluster.unit_of[[cls.pod for cls in classes]]
-    for _, domains, one, other in conflicts(problem):
-        if found := [classes[k] for k in np.flatnonzero((one & other)[units])]:
-            yield found, one & other, domains >= 0
+    for _, domains, carriers, matching in conflicts(problem):
+        if exclusive := [classes[k] for k in np.flatnonzero((carriers & matching)[units])]:
+            yield exclusive, carriers & matching, domains >= 0
 
 
 def occupied_nodes(problem: Problem, members: Bools) -> Bools:

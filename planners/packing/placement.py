@@ -63,7 +63,7 @@ class Placement:
         self.problem, self.random = problem, np.random.default_rng(seed)
         self._model = model = base_model(problem)
         count = int(model.first_item[model.n_pending])
-        self.pods, self.kind = model.pods[:count], model.item_class[:count]
+        self.pods, self.pod_class = model.pods[:count], model.item_class[:count]
         # Replicas that attract each other can move one by one within their domain, so they need no counter.
         self._counters = [c for c in model.counters if c.rule < Rule.AFFINITY or c.necessary]
         followers = {k for c in self._counters if c.rule >= Rule.AFFINITY for k in c.carriers or c.matching}
@@ -71,10 +71,10 @@ class Placement:
         self.allowed = np.array(
             [m if c.index in followers else _near_matches(problem, c, m) for c, m in masks]
         )
-        self.follows = np.isin(self.kind, list(followers))
-        self.demand = model.demand[self.kind].T.astype(float, order="C")
+        self.follows = np.isin(self.pod_class, list(followers))
+        self.demand = model.demand[self.pod_class].T.astype(float, order="C")
         self.free = np.maximum(capacities_of(problem).free, 0).astype(float)
-        self.origin, self._home_class = np.full(count, OUT), self.kind.copy()
+        self.origin, self._home_class = np.full(count, OUT), self.pod_class.copy()
         self.open = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
         self.pinned = np.zeros(count, dtype=np.bool_)
         self.log: list[tuple[int, int]] = []
@@ -88,7 +88,9 @@ class Placement:
         np.add.at(self.capacity.T, self.origin[running], self._usage.T[running])
         self._scale = np.count_nonzero(self.demand, axis=1) / np.maximum(self.demand.sum(axis=1), 1)
         self.size, self._seed = self._scale @ self.demand, seed
-        self._linked = np.isin(self.kind, [k for c in self._counters for k in (*c.carriers, *c.matching)])
+        self._linked = np.isin(
+            self.pod_class, [k for c in self._counters for k in (*c.carriers, *c.matching)]
+        )
         self._compiled = load_kernel(search, Deadline.after(1.0)) if count > _FEW_PODS else None
         self._restricted = False
 
@@ -128,7 +130,7 @@ class Placement:
 
     def insert(self, p: int, remaining: Floats) -> bool:
         """Put a pod on the open node that best suits the `remaining` demand, or that it overloads least."""
-        nodes = np.flatnonzero(self.open & self.allowed[self.kind[p]])
+        nodes = np.flatnonzero(self.open & self.allowed[self.pod_class[p]])
         free, demand = self.free.take(nodes, axis=1), self.demand[:, p]
         overload = self._scale @ np.maximum(demand[:, None] - free, 0)
         ranked = nodes[np.lexsort((_usable_capacity_lost(free, demand, remaining), overload))]
@@ -163,7 +165,10 @@ class Placement:
     @cached_property
     def _state(self) -> SearchArrays:
         """The kernel's copy of the placement. A pod at its origin counts for others, but is not checked."""
-        kernel, items = self._compiled or search.run_task, Items(self._home_class, self.kind, self.origin)
+        kernel, items = (
+            self._compiled or search.run_task,
+            Items(self._home_class, self.pod_class, self.origin),
+        )
         state = copy_state(
             build_state(self._model, items, list(self.allowed), self._counters, kernel), self._seed
         )
@@ -178,11 +183,13 @@ def _usable_capacity_lost(free: Floats, demand: Floats, remaining: Floats) -> Fl
     A node's usable capacity is the share of the remaining demand that its scarcest dimension can hold. Losing
     little of it keeps one dimension from stranding another.
     """
-    asked = np.flatnonzero(demand)
-    scale = np.maximum(remaining[asked, None], 1)
-    shares = free[asked] / scale
-    kept = (shares - demand[asked, None] / scale).min(axis=0, initial=_PLENTY)
-    return np.where(kept >= 0, shares.min(axis=0, initial=_PLENTY) - _WORST_FIT * kept, np.inf)
+    requested = np.flatnonzero(demand)
+    scale = np.maximum(remaining[requested, None], 1)
+    shares = free[requested] / scale
+    shares_after = (shares - demand[requested, None] / scale).min(axis=0, initial=_PLENTY)
+    return np.where(
+        shares_after >= 0, shares.min(axis=0, initial=_PLENTY) - _WORST_FIT * shares_after, np.inf
+    )
 
 
 def _near_matches(problem: Problem, cls: PodClass, mask: Bools) -> Bools:

@@ -78,9 +78,11 @@ def has_array_model(problem: Problem) -> bool:
 
 def base_model(problem: Problem) -> ArrayModel:
     """Return the model of a problem as it is, without costs."""
-    whole = problem.mobility is None  # the rules of moves for gangs and devices are left to the filters
+    has_no_moves = (
+        problem.mobility is None
+    )  # the rules of moves for gangs and devices are left to the filters
     return problem.memo(
-        "priced base", lambda: build_model(problem, move_costs(problem), groups_and_shares=whole)
+        "priced base", lambda: build_model(problem, move_costs(problem), groups_and_shares=has_no_moves)
     )
 
 
@@ -140,9 +142,9 @@ class PricedModel:
         """Return the assignment that gives the pending pods some nodes. By default all victims leave."""
         model = self.model
         victims = slice(model.first_item[model.n_pending], None)
-        leaving = True if evicted is None else np.isin(model.pods[victims], list(evicted))
+        is_evicted = True if evicted is None else np.isin(model.pods[victims], list(evicted))
         placeholders = (np.where(in_use[group], OUT, group) for group in self.groups)
-        homes = np.where(leaving, OUT, model.home[model.item_class[victims]])
+        homes = np.where(is_evicted, OUT, model.home[model.item_class[victims]])
         result = Assignment(np.concatenate((nodes, *placeholders, homes)), np.zeros_like(model.item_class))
         result.cards[: len(nodes)] = 0 if cards is None else cards
         return result
@@ -185,11 +187,11 @@ class PricedModel:
     def _admitted(self) -> list[PodClass]:
         """The classes with a pod that is pending in the input."""
         problem = self.problem
-        leavers = movable_by_class(problem)
+        movable = movable_by_class(problem)
         return [
             c
             for c in problem.classes
-            if c.size > sum(v.size for v in leavers.get(c.index, ()))
+            if c.size > sum(v.size for v in movable.get(c.index, ()))
             and tiers.scheduled(c.priority) in self.choice.names
         ]
 
@@ -256,8 +258,10 @@ class PricedModel:
         twin = np.arange(self.problem.cluster.n_nodes)
         twin[list(self.choice.twins)] = list(self.choice.twins.values())
         for domains in self._base.keys.domains:
-            own = (domains != domains[twin])[nodes]
-            numbers.append(keys.number(np.where(own, len(twin) + np.arange(len(nodes)), domains[nodes])))
+            is_per_node = (domains != domains[twin])[nodes]
+            numbers.append(
+                keys.number(np.where(is_per_node, len(twin) + np.arange(len(nodes)), domains[nodes]))
+            )
         return keys, numbers
 
     def _counter(self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]) -> DomainCounter:
@@ -329,19 +333,19 @@ class PricedModel:
 
     def _rows(self) -> Iterator[tuple[dict[int, int], int]]:
         problem, choice, offset = self.problem, self.choice, self._n_pods + len(self.groups)
-        for weights, most in choice.limits:
+        for weights, limit in choice.limits:
             total = sum(weights.get(node, 0) for node in choice.nodes.tolist())
             terms = {k: -weights.get(node, 0) for k, node in enumerate(self._first, start=self._n_pods)}
-            if total > most or min(weights.values(), default=0) < 0:
+            if total > limit or min(weights.values(), default=0) < 0:
                 unit = gcd(*terms.values()) or 1
-                yield {k: a // unit for k, a in terms.items() if a}, (most - total) // unit
+                yield {k: a // unit for k, a in terms.items() if a}, (limit - total) // unit
         if (mobility := problem.mobility) is None:
             return
         admitted = {cls.index for cls in self._admitted}
         for index, victims in movable_by_class(problem).items():
             yield {index: -1, **{offset + v.index: 1 for v in victims}}, 0
             if index in admitted:
-                waiting = problem.classes[index].size - sum(v.size for v in victims)
-                yield {index: 1, **{offset + v.index: -1 for v in victims}}, waiting
+                pending = problem.classes[index].size - sum(v.size for v in victims)
+                yield {index: 1, **{offset + v.index: -1 for v in victims}}, pending
         if mobility.most is not None:
             yield {offset + v.index: 1 for v in problem.victims}, mobility.most

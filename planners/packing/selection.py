@@ -30,7 +30,7 @@ _CONSTRUCTION_PATIENCE: Final = 200
 # Share of the draws that keep all pods within their spread domains.
 _WITHIN_DOMAIN: Final = 0.9
 # Node sets whose total capacity is checked before an exchange is tried.
-_MOST_SETS: Final = 40
+_MAX_SETS: Final = 40
 # Open nodes on which other pods are asked to make way for one pod.
 _CROWDED_NODES: Final = 32
 
@@ -83,42 +83,49 @@ class NodeSelection:
         self._return_pods(deadline)
 
     def _insert_all(self, deadline: Deadline) -> None:
-        at, problem = self.placement, self.placement.problem
-        pods = np.flatnonzero(((at.node == OUT) | ~at.open[at.node]) & ~at.pinned)
+        placement, problem = self.placement, self.placement.problem
+        pods = np.flatnonzero(((placement.node == OUT) | ~placement.open[placement.node]) & ~placement.pinned)
         spreads = np.array([bool(hard_constraints(problem.cluster, c.pod)) for c in problem.classes])
-        priority = np.array([c.priority for c in problem.classes])[at.kind] * (at.origin == OUT)
-        keys = -at.size[pods], ~spreads[at.kind[pods]], at.follows[pods], -priority[pods]
-        order = np.lexsort((*keys, at.origin[pods] != OUT))
-        remaining, rejected = at.demand[:, pods].sum(axis=1), set[int]()
+        priority = np.array([c.priority for c in problem.classes])[placement.pod_class] * (
+            placement.origin == OUT
+        )
+        keys = (
+            -placement.size[pods],
+            ~spreads[placement.pod_class[pods]],
+            placement.follows[pods],
+            -priority[pods],
+        )
+        order = np.lexsort((*keys, placement.origin[pods] != OUT))
+        remaining, rejected = placement.demand[:, pods].sum(axis=1), set[int]()
         for p in pods[order].tolist():
-            node = at.node[p]
-            at.log.clear()
-            if (at.kind[p] not in rejected if node == OUT else not at.open[node]) and not (
-                at.insert(p, remaining)
+            node = placement.node[p]
+            placement.log.clear()
+            if (placement.pod_class[p] not in rejected if node == OUT else not placement.open[node]) and not (
+                placement.insert(p, remaining)
                 and self._repair(_CONSTRUCTION_PATIENCE, deadline, displace=True)
                 and self._within_limits()
             ):
-                at.undo()
+                placement.undo()
                 if node != OUT:
-                    at.open[node] = True
+                    placement.open[node] = True
                 elif not (self._open_for(p, remaining) or self._make_way(p, remaining, deadline)):
-                    rejected.add(at.kind[p])
-            remaining -= at.demand[:, p]
+                    rejected.add(placement.pod_class[p])
+            remaining -= placement.demand[:, p]
 
     def improve(self, patience: int, deadline: Deadline, *, displace: bool = False) -> None:
         """Exchange nodes until `patience` attempts in a row fail.
 
         With `displace`, pods of nodes that stay open may move too, if that lowers the price.
         """
-        at, (supply, demand) = self.placement, self._capacity_rows()
-        slack, idle = at.open @ supply - demand, 0
-        failures = np.zeros(len(at.open))
+        placement, (supply, demand) = self.placement, self._capacity_rows()
+        slack, idle = placement.open @ supply - demand, 0
+        failures = np.zeros(len(placement.open))
         while idle < patience * _DRAWS and not deadline.expired and self.closable.any():
             idle += 1
             if (drawn := self._draw(supply, slack, failures)) is None:
                 continue
             if self._exchange(*drawn, deadline.fraction(0.5), displace=displace):
-                slack, idle = at.open @ supply - demand, 0
+                slack, idle = placement.open @ supply - demand, 0
             else:
                 failures[[*drawn[0], *drawn[1]]] += 1
                 idle += _DRAWS
@@ -129,105 +136,139 @@ class NodeSelection:
 
         The first attempt gets shorter each time that only the second succeeds.
         """
-        at = self.placement
+        placement = self.placement
         if not (displace and self._residents.any()):
-            return at.repair(patience, deadline)
-        if at.repair(2 + patience * 8 // (8 + self._displacements), deadline):
+            return placement.repair(patience, deadline)
+        if placement.repair(2 + patience * 8 // (8 + self._displacements), deadline):
             return True
-        repaired = at.repair(patience, deadline, displace=_DISPLACED * (2 * self.effort - 1))
+        repaired = placement.repair(patience, deadline, displace=_DISPLACED * (2 * self.effort - 1))
         self._displacements += repaired
         return repaired
 
     def _open_for(self, p: int, remaining: Floats) -> bool:
         """Put a pending pod on the closed node that holds the remaining demand at the lowest price."""
-        at = self.placement
-        fitting = (at.free >= at.demand[:, [p]]).all(axis=0)
-        nodes, asked = np.flatnonzero(~at.open & at.allowed[at.kind[p]] & fitting), at.demand[:, p] > 0
-        copies = (remaining[asked, None] / at.free[asked][:, nodes]).max(axis=0, initial=1)
+        placement = self.placement
+        fitting = (placement.free >= placement.demand[:, [p]]).all(axis=0)
+        nodes, requested = (
+            np.flatnonzero(~placement.open & placement.allowed[placement.pod_class[p]] & fitting),
+            placement.demand[:, p] > 0,
+        )
+        copies = (remaining[requested, None] / placement.free[requested][:, nodes]).max(axis=0, initial=1)
         ranked = nodes[np.argsort(self._prices[nodes] * copies, kind="stable")]
-        for node in at.admitting(p, ranked.tolist(), len(ranked)):
-            at.open[node] = True
-            if self._within_limits() and at.assign({p: node}):
+        for node in placement.admitting(p, ranked.tolist(), len(ranked)):
+            placement.open[node] = True
+            if self._within_limits() and placement.assign({p: node}):
                 return True
-            at.open[node] = False
+            placement.open[node] = False
         return False
 
     def _make_way(self, p: int, remaining: Floats, deadline: Deadline) -> bool:
         """Put a pod that no closed node takes on an open one, and open nodes for the pods in its way."""
-        at, was_open = self.placement, self.placement.open.copy()
-        movable = (at.origin == OUT) & ~at.pinned & at.allowed[:, ~at.open].any(axis=1).take(at.kind)
-        nodes = np.flatnonzero(at.open & at.allowed[at.kind[p]])
-        for node in at.admitting(p, nodes.tolist(), _CROWDED_NODES):
-            others = np.flatnonzero(movable & (at.node == node))
-            enough = (at.free[:, node] + at.demand[:, others].sum(axis=1) >= at.demand[:, p]).all()
-            if enough and at.assign({p: node}):
-                for other in others[np.argsort(-at.size[others])].tolist():
-                    if at.free[:, node].min() < 0:
-                        fitting = (at.free >= at.demand[:, [other]]).all(axis=0) & at.allowed[at.kind[other]]
-                        targets = at.admitting(other, np.flatnonzero(at.open & fitting).tolist(), 1)
-                        if not (targets and at.assign({other: targets[0]})):
+        placement, was_open = self.placement, self.placement.open.copy()
+        movable = (
+            (placement.origin == OUT)
+            & ~placement.pinned
+            & placement.allowed[:, ~placement.open].any(axis=1).take(placement.pod_class)
+        )
+        nodes = np.flatnonzero(placement.open & placement.allowed[placement.pod_class[p]])
+        for node in placement.admitting(p, nodes.tolist(), _CROWDED_NODES):
+            others = np.flatnonzero(movable & (placement.node == node))
+            sufficient = (
+                placement.free[:, node] + placement.demand[:, others].sum(axis=1) >= placement.demand[:, p]
+            ).all()
+            if sufficient and placement.assign({p: node}):
+                for other in others[np.argsort(-placement.size[others])].tolist():
+                    if placement.free[:, node].min() < 0:
+                        fitting = (placement.free >= placement.demand[:, [other]]).all(
+                            axis=0
+                        ) & placement.allowed[placement.pod_class[other]]
+                        targets = placement.admitting(
+                            other, np.flatnonzero(placement.open & fitting).tolist(), 1
+                        )
+                        if not (targets and placement.assign({other: targets[0]})):
                             self._open_for(other, remaining)
-                if at.free[:, node].min() >= 0 and self._within_limits():
+                if placement.free[:, node].min() >= 0 and self._within_limits():
                     return True
-                at.undo()
-                at.open[:] = was_open
+                placement.undo()
+                placement.open[:] = was_open
                 if deadline.expired:
                     break
         return False
 
     def _return_pods(self, deadline: Deadline) -> None:
         """Cancel the moves off open nodes where the other moved pods can make way."""
-        at = self.placement
-        for p in np.flatnonzero(at.moved & at.open[at.origin] & ~at.pinned).tolist():
-            at.log.clear()
-            if not (at.assign({p: int(at.origin[p])}) and at.repair(_PATIENCE // 2, deadline)):
-                at.undo()
+        placement = self.placement
+        for p in np.flatnonzero(
+            placement.moved & placement.open[placement.origin] & ~placement.pinned
+        ).tolist():
+            placement.log.clear()
+            if not (
+                placement.assign({p: int(placement.origin[p])}) and placement.repair(_PATIENCE // 2, deadline)
+            ):
+                placement.undo()
 
     def _capacity_rows(self) -> tuple[Floats, Floats]:
         """Return, for some node sets and each dimension, each node's supply and the demand confined there."""
-        at = self.placement
-        sizes = np.bincount(at.kind[at.node != OUT], minlength=len(at.allowed))
-        pods: Counter[bytes] = Counter({np.ones_like(at.open).tobytes(): len(at.node)})
-        for mask, size in zip(at.allowed, sizes, strict=True):
+        placement = self.placement
+        sizes = np.bincount(placement.pod_class[placement.node != OUT], minlength=len(placement.allowed))
+        pods: Counter[bytes] = Counter({np.ones_like(placement.open).tobytes(): len(placement.node)})
+        for mask, size in zip(placement.allowed, sizes, strict=True):
             pods[mask.tobytes()] += size
-        supply, demand = [at.capacity], [np.zeros(len(at.capacity))]  # `_draw` uses these for one domain
-        for key, _ in pods.most_common(_MOST_SETS):
+        supply, demand = (
+            [placement.capacity],
+            [np.zeros(len(placement.capacity))],
+        )  # `_draw` uses these for one domain
+        for key, _ in pods.most_common(_MAX_SETS):
             inside = np.frombuffer(key, dtype=np.bool_)
             confined = (
-                ~np.any(at.allowed & ~inside, axis=1).take(at.kind) & (at.node != OUT) & inside[at.node]
+                ~np.any(placement.allowed & ~inside, axis=1).take(placement.pod_class)
+                & (placement.node != OUT)
+                & inside[placement.node]
             )
-            total = np.minimum(at.demand @ confined, (at.capacity - at.free) @ inside)
-            supply.append((at.capacity * inside)[total > 0])
+            total = np.minimum(placement.demand @ confined, (placement.capacity - placement.free) @ inside)
+            supply.append((placement.capacity * inside)[total > 0])
             demand.append(total[total > 0])
         return np.vstack(supply).T.copy(), np.concatenate(demand)
 
     def _draw(self, supply: Floats, slack: Floats, failures: Floats) -> tuple[list[int], list[int]] | None:
         """Draw a few nodes to close and to open, such that the cost falls and the capacity suffices."""
-        at, random, prices, residents = self.placement, self.placement.random, self._prices, self._residents
+        placement, random, prices, residents = (
+            self.placement,
+            self.placement.random,
+            self._prices,
+            self._residents,
+        )
         charge(2 * MOVE)
         luck = random.exponential(size=len(failures)) * (1 + failures)
         nodes = np.flatnonzero(self.closable)
         nodes = nodes[np.argsort(luck[nodes] * (1 + residents[nodes]))]
-        near = np.ones_like(at.open)
+        near = np.ones_like(placement.open)
         if random.random() < _WITHIN_DOMAIN:
             near &= (self._domains == self._domains[nodes[0]]).all(axis=1)
-            nodes, slack = nodes[near[nodes]], np.append(at.free @ (at.open & near), slack[len(at.free) :])
+            nodes, slack = (
+                nodes[near[nodes]],
+                np.append(placement.free @ (placement.open & near), slack[len(placement.free) :]),
+            )
         similar = (supply[nodes[:_DRAWS]] > 0) == (supply[nodes[0]] > 0)
         closing = nodes[np.argsort(-similar.sum(axis=1), kind="stable")[: random.integers(1, 4)]].tolist()
         price, moves = prices[closing].sum(), residents[closing].sum()
         slack = slack - supply[closing].sum(axis=0)
         if price and (slack >= 0).all() and random.random() * (1 + failures[closing].max()) < 1:
             return closing, []
-        nodes, opening = np.flatnonzero(~at.open & near), list[int]()
-        if len(pods := np.flatnonzero(at.node == closing[0])):
+        nodes, opening = np.flatnonzero(~placement.open & near), list[int]()
+        if len(pods := np.flatnonzero(placement.node == closing[0])):
             p = int(pods[random.integers(len(pods))])
-            nodes = nodes[at.allowed[at.kind[p], nodes] & (prices[nodes] <= price)]
-            nodes = np.array(at.admitting(p, nodes[np.argsort(luck[nodes])].tolist(), 128), dtype=np.int64)
+            nodes = nodes[placement.allowed[placement.pod_class[p], nodes] & (prices[nodes] <= price)]
+            nodes = np.array(
+                placement.admitting(p, nodes[np.argsort(luck[nodes])].tolist(), 128), dtype=np.int64
+            )
         for _ in range(3):
             short = np.flatnonzero(slack < 0)
-            enough = (supply[np.ix_(nodes, short)] + slack[short] >= 0).all(axis=1)
+            sufficient = (supply[np.ix_(nodes, short)] + slack[short] >= 0).all(axis=1)
             cheaper = prices[nodes] < price
-            if len(last := nodes[enough & (cheaper | (prices[nodes] == price) & (residents[nodes] > moves))]):
+            if len(
+                last := nodes[sufficient & (cheaper | (prices[nodes] == price) & (residents[nodes] > moves))]
+            ):
                 return closing, [*opening, int(max(last[:4], key=residents.__getitem__))]
             if not cheaper.any():
                 break
@@ -241,18 +282,18 @@ class NodeSelection:
         self, closing: list[int], opening: list[int], deadline: Deadline, *, displace: bool
     ) -> bool:
         """Close and open nodes; change nothing unless all pods fit and the cost falls."""
-        at, before = self.placement, self.cost
-        at.log.clear()
-        at.open[closing], at.open[opening] = False, True
+        placement, before = self.placement, self.cost
+        placement.log.clear()
+        placement.open[closing], placement.open[opening] = False, True
         if self._within_limits():
-            for p in np.flatnonzero(np.isin(at.origin, opening) & ~at.pinned).tolist():
-                at.assign({p: int(at.origin[p])})
-            pods = np.flatnonzero(np.isin(at.node, closing))
-            demand = at.demand[:, pods].sum(axis=1)
+            for p in np.flatnonzero(np.isin(placement.origin, opening) & ~placement.pinned).tolist():
+                placement.assign({p: int(placement.origin[p])})
+            pods = np.flatnonzero(np.isin(placement.node, closing))
+            demand = placement.demand[:, pods].sum(axis=1)
             if (
                 all(
-                    at.insert(p, demand)
-                    for p in pods[np.lexsort((-at.size[pods], at.follows[pods]))].tolist()
+                    placement.insert(p, demand)
+                    for p in pods[np.lexsort((-placement.size[pods], placement.follows[pods]))].tolist()
                 )
                 and self.cost < before
                 and self._repair(
@@ -263,6 +304,6 @@ class NodeSelection:
                 and self._within_limits()
             ):
                 return True
-        at.undo()
-        at.open[closing], at.open[opening] = True, False
+        placement.undo()
+        placement.open[closing], placement.open[opening] = True, False
         return False

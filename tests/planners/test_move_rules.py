@@ -24,9 +24,9 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.planning.packing import first
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
-from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
-from kubestow.planners.disruption.rebalance.starts import emptied
+from kubestow.planners.disruption.rebalance.starts import move_in_batches
 from kubestow.solver.failures import STRICT, collected
 from kubestow.solver.options import SolveOptions
 
@@ -169,7 +169,7 @@ def test_a_node_that_gets_a_pending_pod_is_not_freed():
 
 
 def problem_of(*objects):
-    found = move_round(cluster(*NODES, *objects), MoveWishes(goal="free-nodes"))
+    found = move_round(cluster(*NODES, *objects), MoveRequest(goal="free-nodes"))
     return build_problem(found.cluster, mobility=found.mobility)
 
 
@@ -185,7 +185,9 @@ def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch)
 
 def test_a_heuristic_never_returns_a_pod_to_its_node():
     problem = problem_of(*replicas("a"))
-    assert emptied(problem, problem.state.copy(), [0], ~problem.mobility.kept, first)[-1] == Bind(1, 1)
+    assert move_in_batches(problem, problem.state.copy(), [0], ~problem.mobility.kept, first)[-1] == Bind(
+        1, 1
+    )
 
 
 def test_a_partly_bound_gang_does_not_reopen_its_budget():

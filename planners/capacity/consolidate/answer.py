@@ -23,9 +23,9 @@ from ...disruption.rebalance.document import rebalancing
 from ...disruption.rebalance.operator_conditions import operator_conditions
 from ...disruption.rebalance.soft_constraints import with_soft_constraints
 from ...disruption.rebalance.value import free_nodes
-from ..provision.owned import owned_nodes, what_is_left
-from ..provision.trial import Market
-from .round import Ask, BoughtRound
+from ..provision.owned import owned_nodes, remaining_offers
+from ..provision.trial import ProvisioningProblem
+from .round import ConsolidationRequest, PurchaseRound
 from .search import search
 
 if TYPE_CHECKING:
@@ -78,22 +78,22 @@ def consolidate(
     """
     start = monotonic()
     options = options or SolveOptions()
-    ask = question(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
-    state, baseline = search(ask, Deadline(start + options.time_limit), begin, watch)
+    request = build_request(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
+    state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
     best = state.best
-    at = best.round
+    round_ = best.round
     best = replace(
         best,
         outcome=with_soft_constraints(
-            at.problem,
-            in_batches(at.problem, best.outcome),
+            round_.problem,
+            in_batches(round_.problem, best.outcome),
             "none",
             Deadline.after(0.05 * options.time_limit),
         ),
     )
-    plan = _plan(ask, best, {name: state.bound(name) for name in state.names}, watch)
+    plan = _plan_document(request, best, {name: state.bound(name) for name in state.names}, watch)
     placed = {binding.pod for binding in plan.bindings}
-    cluster, given = at.round.cluster, {pod.key for pod in snapshot.pods}
+    cluster, given = round_.round.cluster, {pod.key for pod in snapshot.pods}
     unqueued = given.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
     names = cluster.node_names
 
@@ -102,28 +102,28 @@ def consolidate(
 
     return Consolidation(
         conditions=operator_conditions(
-            snapshot, at.round, plan.tiers, None if state.interrupted else solve, options, start
+            snapshot, round_.round, plan.tiers, None if state.interrupted else solve, options, start
         ),
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
-        price_now=ask.price_now / MILLION,
-        priced=len(ask.owned),
+        price_now=request.current_price / MILLION,
+        priced=len(request.owned),
         optimal=plan,
-        heuristic=_plan(ask, baseline, None, watch),
-        waiting=tuple(sorted(pod for pod in {*ask.market.waiting, *unqueued} if pod not in placed)),
+        heuristic=_plan_document(request, baseline, None, watch),
+        waiting=tuple(sorted(pod for pod in {*request.provisioning.pending, *unqueued} if pod not in placed)),
         unmovable=tuple(
             Unmovable(
-                pod=at.round.cluster.pods[i].key,
-                node=names[at.round.cluster.pods[i].initial_node],
+                pod=round_.round.cluster.pods[i].key,
+                node=names[round_.round.cluster.pods[i].initial_node],
                 reason=reason,
             )
-            for i, reason in sorted(at.round.staying.items())
+            for i, reason in sorted(round_.round.unmovable.items())
         ),
-        protected=tuple(_protected(ask, at, plan)),
-        changes=_changes(ask, best, plan),
+        protected=tuple(_protected(request, round_, plan)),
+        changes=_changes(request, best, plan),
         assumptions=(
-            *of_purchase(snapshot, catalogue, ask.owned),
-            *of_moves(snapshot, at.round.moving, admit=True),
+            *of_purchase(snapshot, catalogue, request.owned),
+            *of_moves(snapshot, round_.round.moving, admit=True),
         ),
         methods=state.statistics(),
         interrupted=state.interrupted,
@@ -131,33 +131,40 @@ def consolidate(
     )
 
 
-def question(
+def build_request(
     snapshot: Snapshot,
     catalogue: Catalogue,
     change: Change,
     moves: MoveOptions,
     group_label: str,
     options: SolveOptions,
-    watch: ProgressListener = unwatched,
-) -> Ask:
+    listener: ProgressListener = unwatched,
+) -> ConsolidationRequest:
     """Build the request. Pending DaemonSet pods are omitted, since they exist only with their node."""
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
     owned = owned_nodes(snapshot, catalogue, group_label)
-    left = what_is_left(catalogue, owned)
-    market = Market(replace(snapshot, pods=pods), left, options, change, watch=watch, probes=1)
-    return Ask(market, owned, {item.name: item.least for item in catalogue.limits}, moves)
+    remaining = remaining_offers(catalogue, owned)
+    provisioning = ProvisioningProblem(
+        replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=1
+    )
+    return ConsolidationRequest(
+        provisioning, owned, {item.name: item.least for item in catalogue.limits}, moves
+    )
 
 
-def _plan(
-    ask: Ask, tried: PurchasePlan, bounds: Mapping[str, int] | None, watch: ProgressListener
+def _plan_document(
+    request: ConsolidationRequest,
+    plan: PurchasePlan,
+    bounds: Mapping[str, int] | None,
+    listener: ProgressListener,
 ) -> ConsolidationPlan:
-    """Replay a plan and write it down."""
-    at, offers = tried.round, ask.market.catalogue.offers
-    cluster = at.round.cluster
-    reported = rebalancing(at.round, tried.outcome, (), watch)
-    end = outcome_of(at.problem, tried.outcome.moves)[1]
-    free = free_nodes(cluster, at.round.mobility, end)
-    standing = _standing(at.round.state, end)
+    """Replay a plan and build its document."""
+    round_, offers = plan.round, request.provisioning.catalogue.offers
+    cluster = round_.round.cluster
+    reported = rebalancing(round_.round, plan.outcome, (), listener)
+    end = outcome_of(round_.problem, plan.outcome.moves)[1]
+    free = free_nodes(cluster, round_.round.mobility, end)
+    new_pods = _new_pods_by_node(round_.round.state, end)
     return ConsolidationPlan(
         bought=tuple(
             BoughtNodes(
@@ -167,25 +174,25 @@ def _plan(
                 price=offer.price / MILLION,
                 cost=n * offer.price / MILLION,
                 nodes={
-                    name: tuple(cluster.pods[i].key for i in standing.get(cluster.node_index[name], ()))
+                    name: tuple(cluster.pods[i].key for i in new_pods.get(cluster.node_index[name], ()))
                     for name in names
                 },
             )
-            for offer, n, names in zip(offers, at.counts, at.bought.nodes, strict=True)
+            for offer, n, names in zip(offers, round_.counts, round_.expanded.nodes, strict=True)
             if n
         ),
         returned=tuple(
             ReturnedNode(
                 node=name,
-                group=offers[ask.owned[name]].group,
-                zone=offers[ask.owned[name]].zone,
-                price=ask.price_of(name) / MILLION,
+                group=offers[request.owned[name]].group,
+                zone=offers[request.owned[name]].zone,
+                price=request.price_of(name) / MILLION,
             )
             for n, name in enumerate(cluster.node_names)
             if free[n]
         ),
-        price=next(tier.value for tier in tried.value.tiers if tier.name == tiers.PRICE) / MILLION,
-        tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in tried.tiers),
+        price=next(tier.value for tier in plan.value.tiers if tier.name == tiers.PRICE) / MILLION,
+        tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in plan.tiers),
         moves=reported.moves,
         bindings=reported.bindings,
         steps=reported.steps,
@@ -193,27 +200,29 @@ def _plan(
     )
 
 
-def _protected(ask: Ask, at: BoughtRound, plan: ConsolidationPlan) -> Iterator[Protected]:
-    reasons = dict(at.round.protected)
+def _protected(
+    request: ConsolidationRequest, round_: PurchaseRound, plan: ConsolidationPlan
+) -> Iterator[Protected]:
+    reasons = dict(round_.round.protected)
     returned = {item.node for item in plan.returned}
-    for group, members in ask.members(at.bought).items():
+    for group, members in request.members(round_.expanded).items():
         remaining = [name for name in members if name not in returned]
-        for name in remaining if len(remaining) <= ask.minimum[group] else ():
-            reasons.setdefault(name, f"node group {group} is at its min of {ask.minimum[group]}")
+        for name in remaining if len(remaining) <= request.minimum[group] else ():
+            reasons.setdefault(name, f"node group {group} is at its min of {request.minimum[group]}")
     return (
         Protected(node=node.name, reason=reasons[node.name])
-        for node in ask.market.snapshot.nodes
+        for node in request.provisioning.snapshot.nodes
         if node.name in reasons
     )
 
 
-def _standing(before: State, end: State) -> dict[int, list[int]]:
+def _new_pods_by_node(before: State, end: State) -> dict[int, list[int]]:
     """Return the pods that were bound to each node."""
-    found: dict[int, list[int]] = {}
+    pods_by_node: dict[int, list[int]] = {}
     for i, (old, new) in enumerate(zip(before.node_of.tolist(), end.node_of.tolist(), strict=True)):
         if new >= 0 and new != old:
-            found.setdefault(new, []).append(i)
-    return found
+            pods_by_node.setdefault(new, []).append(i)
+    return pods_by_node
 
 
 def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
@@ -227,12 +236,14 @@ def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
     )
 
 
-def _changes(ask: Ask, best: PurchasePlan, plan: ConsolidationPlan) -> dict[str, object] | None:
+def _changes(
+    request: ConsolidationRequest, best: PurchasePlan, plan: ConsolidationPlan
+) -> dict[str, object] | None:
     """Return the added and removed nodes as changes to the cluster."""
-    bought = ask.market.catalogue.change_set(best.round.counts)
+    additions = request.provisioning.catalogue.change_set(best.round.counts)
     removed = tuple(RemoveNode(item.node) for item in plan.returned)
-    if not bought.changes and not removed:
+    if not additions.changes and not removed:
         return None
     title = "Add and remove nodes"
-    changes = replace(bought, name="consolidation", title=title, changes=(*bought.changes, *removed))
+    changes = replace(additions, name="consolidation", title=title, changes=(*additions.changes, *removed))
     return changes.document()

@@ -1,6 +1,6 @@
-"""Purchase, returns and moves as one model: it bounds the price of every consolidation.
+"""Purchase, removals and moves as one model: it bounds the price of every consolidation.
 
-The model omits the order of moves and the budgets along it, so its optimum is a bound. `search` evaluates the
+The model omits the order of moves and the PDBs along it, so its optimum is a bound. `search` evaluates the
 purchase that it proposes.
 """
 
@@ -15,18 +15,18 @@ from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ...packing.priced_model import NODES
-from ..provision.master import disentangled, purchase_rows
+from ..provision.master import purchase_rows, without_daemon_coupling
 
 if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
     from ..provision.trial import Counts
-    from .round import Ask
+    from .round import ConsolidationRequest
 
 
-class Master:
-    """The model.
+class ConsolidationMaster:
+    """The master problem of a consolidation.
 
     Parameters
     ----------
@@ -34,33 +34,33 @@ class Master:
         How many nodes of each offer may be of use.
     """
 
-    def __init__(self, ask: Ask, most: Counts, watch: ProgressListener) -> None:
-        self._market = ask.market
-        bought = ask.market.stripped(most)
-        movers = {pod.key for pod in bought.snapshot.pods if pod.spec.node_name}
-        cluster = disentangled(bought, movers)
-        round_ = ask.round_on(cluster.snapshot, bought, watch, paid=False)
+    def __init__(self, request: ConsolidationRequest, max_nodes: Counts, listener: ProgressListener) -> None:
+        self._provisioning = request.provisioning
+        expanded = request.provisioning.stripped(max_nodes)
+        movers = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
+        cluster = without_daemon_coupling(expanded, movers)
+        round_ = request.round_on(cluster.snapshot, expanded, listener, paid=False)
         index = round_.cluster.node_index
-        self._nodes = tuple(tuple(index[name] for name in names) for names in bought.nodes)
+        self._nodes = tuple(tuple(index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
-        problem = build_problem(round_.cluster, watch, round_.mobility)
+        problem = build_problem(round_.cluster, listener, round_.mobility)
         self.problem = replace(problem, optional=optional)
         self.excluded: list[Counts] = []
 
-    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
+    def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
-        model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
-        names = [*(tiers.scheduled(level) for level in self._market.levels), tiers.PRICE, tiers.MOVES]
+        model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
+        names = [*(tiers.scheduled(level) for level in self._provisioning.levels), tiers.PRICE, tiers.MOVES]
         goals = [
             model.goals.get(name) or Goal(name, "max" if name in names[:-2] else "min", Terms(), 0, 0)
             for name in names
         ]
-        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self.excluded)
+        offers = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         nodes = Terms()
         for terms in offers:
             nodes.extend(terms)
         goals.append(Goal(NODES, "min", nodes, 0, nodes.high))
-        found = solve_lexicographic(model.context.model, goals, self._market.options, until)
-        if found.solution is None:
-            return found, None
-        return found, tuple(found.value(Goal("", "min", terms, 0, terms.high)) for terms in offers)
+        result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
+        if result.solution is None:
+            return result, None
+        return result, tuple(result.value(Goal("", "min", terms, 0, terms.high)) for terms in offers)

@@ -16,7 +16,7 @@ from ....framework.planning.packing import first
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import free_nodes
-from .round import BoughtRound
+from .round import PurchaseRound
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,44 +26,44 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
-    from .round import Ask
+    from .round import ConsolidationRequest
 
-_KEPT_ROUNDS: Final = 8
+_CACHED_ROUNDS: Final = 8
 
 
 def one_by_one(
-    ask: Ask, at: BoughtRound, watch: ProgressListener, until: Deadline
-) -> tuple[BoughtRound, list[Move]]:
+    request: ConsolidationRequest, round_: PurchaseRound, listener: ProgressListener, deadline: Deadline
+) -> tuple[PurchaseRound, list[Move]]:
     """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
-    catalogue, moves = ask.market.catalogue, list(at.greedy)
-    state = outcome_of(at.problem, moves)[1]
-    in_use = ~free_nodes(at.round.cluster, at.round.mobility, state)
-    first_cluster, targets = at.round.cluster, {node for _, _, node in at.named(moves)}
-    round_after = lru_cache(maxsize=_KEPT_ROUNDS)(lambda counts: BoughtRound(ask, counts, watch))
+    catalogue, moves = request.provisioning.catalogue, list(round_.greedy)
+    state = outcome_of(round_.problem, moves)[1]
+    in_use = ~free_nodes(round_.round.cluster, round_.round.mobility, state)
+    first_cluster, targets = round_.round.cluster, {node for _, _, node in round_.named(moves)}
+    round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
 
-    def options(name: str) -> Iterator[tuple[BoughtRound, list[Move], State, Bools]]:
-        yield at, moves, state, in_use.copy()
+    def options(name: str) -> Iterator[tuple[PurchaseRound, list[Move], State, Bools]]:
+        yield round_, moves, state, in_use.copy()
         for k, offer in sorted(enumerate(catalogue.offers), key=lambda item: item[1].price):
-            more = (*at.counts[:k], at.counts[k] + 1, *at.counts[k + 1 :])
-            if offer.price >= ask.price_of(name) or until.expired:
+            counts_with_offer = (*round_.counts[:k], round_.counts[k] + 1, *round_.counts[k + 1 :])
+            if offer.price >= request.price_of(name) or deadline.expired:
                 return
-            if catalogue.allows(more):
-                other = round_after(more)
-                done = other.numbered(at.named(moves))
-                end = outcome_of(other.problem, done)[1]
-                yield other, done, end, ~free_nodes(other.round.cluster, other.round.mobility, end)
+            if catalogue.allows(counts_with_offer):
+                other = round_after(counts_with_offer)
+                earlier_moves = other.numbered(round_.named(moves))
+                end = outcome_of(other.problem, earlier_moves)[1]
+                yield other, earlier_moves, end, ~free_nodes(other.round.cluster, other.round.mobility, end)
 
-    for number, pods in candidates(at.problem):
+    for number, pods in candidates(round_.problem):
         name = first_cluster.node_names[number]
-        for other, done, before, within in () if name in targets else options(name):
+        for other, earlier_moves, before, within in () if name in targets else options(name):
             cluster = other.round.cluster
             if other.round.mobility.at_floor(cluster.node_index[name], within):
                 continue
             within[cluster.node_index[name]] = False
-            leaving = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
-            after, steps = try_moving(other.problem, before, leaving, within, first)
+            evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
+            after, steps = try_moving(other.problem, before, evicted, within, first)
             if steps is not None:
-                at, moves, state, in_use = other, done + steps, after, within
-                targets.update(node for _, _, node in at.named(steps))
+                round_, moves, state, in_use = other, earlier_moves + steps, after, within
+                targets.update(node for _, _, node in round_.named(steps))
                 break
-    return at, moves
+    return round_, moves

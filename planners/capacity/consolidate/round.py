@@ -12,7 +12,7 @@ from ....encoders.build import build_problem
 from ....framework.dra.index import claim_keys
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....solver.plans.greedy_baseline import greedy_outcome
-from ...disruption.rebalance.round import MoveRound, MoveWishes, move_round
+from ...disruption.rebalance.round import MoveRequest, MoveRound, move_round
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -22,19 +22,19 @@ if TYPE_CHECKING:
     from ....models.moves import MoveOptions
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from ..provision.trial import Bought, Counts, Market
+    from ..provision.trial import Counts, ExpandedCluster, ProvisioningProblem
 
     Named = tuple[type[Move], str, str]
     """A move by names: its kind, its pod (or claim), and the node of a binding."""
 
 
 @dataclass(frozen=True, eq=False)
-class Ask:
+class ConsolidationRequest:
     """A consolidation request.
 
     Attributes
     ----------
-    market : Market
+    provisioning : ProvisioningProblem
         The offers, with their limits reduced by the existing nodes.
     owned : mapping
         Node that has a price -> place of its offer.
@@ -43,32 +43,32 @@ class Ask:
     moves : MoveOptions
     """
 
-    market: Market
+    provisioning: ProvisioningProblem
     owned: Mapping[str, int]
     minimum: Mapping[str, int]
     moves: MoveOptions
 
     def price_of(self, name: str) -> int:
         """Return an existing node's price in millionths; 0 if it has none."""
-        return self.market.catalogue.offers[self.owned[name]].price if name in self.owned else 0
+        return self.provisioning.catalogue.offers[self.owned[name]].price if name in self.owned else 0
 
     @property
-    def price_now(self) -> int:
+    def current_price(self) -> int:
         """The total price of the existing nodes."""
         return sum(map(self.price_of, self.owned))
 
-    def members(self, bought: Bought) -> dict[str, list[str]]:
+    def members(self, expanded: ExpandedCluster) -> dict[str, list[str]]:
         """Return the existing and new nodes of each group."""
-        offers = self.market.catalogue.offers
-        found: dict[str, list[str]] = {group: [] for group in self.minimum}
+        offers = self.provisioning.catalogue.offers
+        members: dict[str, list[str]] = {group: [] for group in self.minimum}
         for name, k in self.owned.items():
-            found[offers[k].group].append(name)
-        for offer, names in zip(offers, bought.nodes, strict=True):
-            found[offer.group] += names
-        return found
+            members[offers[k].group].append(name)
+        for offer, names in zip(offers, expanded.nodes, strict=True):
+            members[offer.group] += names
+        return members
 
     def round_on(
-        self, snapshot: Snapshot, bought: Bought, watch: ProgressListener, *, paid: bool
+        self, snapshot: Snapshot, expanded: ExpandedCluster, listener: ProgressListener, *, paid: bool
     ) -> MoveRound:
         """Return the round of moves on a cluster with nodes bought.
 
@@ -77,30 +77,32 @@ class Ask:
         paid : bool
             Whether new nodes are paid for even if they end up empty.
         """
-        wishes = MoveWishes(goal="cheapest", options=self.moves, waiting=True)
-        found = move_round(snapshot, wishes, watch)
-        offers = self.market.catalogue.offers
-        new = {name: offer.price for offer, names in zip(offers, bought.nodes, strict=True) for name in names}
-        names = found.cluster.node_names
+        request = MoveRequest(goal="cheapest", options=self.moves, waiting=True)
+        round_ = move_round(snapshot, request, listener)
+        offers = self.provisioning.catalogue.offers
+        new = {
+            name: offer.price for offer, names in zip(offers, expanded.nodes, strict=True) for name in names
+        }
+        names = round_.cluster.node_names
         stays = [name not in self.owned and (paid or name not in new) for name in names]
         mobility = replace(
-            found.mobility,
+            round_.mobility,
             prices=np.array([new.get(name, self.price_of(name)) for name in names], dtype=np.int64),
-            kept=(found.mobility.kept & np.array([name not in new for name in names], dtype=np.bool_))
+            kept=(round_.mobility.kept & np.array([name not in new for name in names], dtype=np.bool_))
             | np.array(stays, dtype=np.bool_),
             floors=tuple(
                 (
-                    tuple(found.cluster.node_index[name] for name in members),
+                    tuple(round_.cluster.node_index[name] for name in members),
                     max(len(members) - self.minimum[group], 0),
                 )
-                for group, members in self.members(bought).items()
+                for group, members in self.members(expanded).items()
                 if self.minimum[group]
             ),
         )
-        return replace(found, mobility=mobility)
+        return replace(round_, mobility=mobility)
 
 
-class BoughtRound:
+class PurchaseRound:
     """A purchase, and the problem of the moves after it.
 
     Attributes
@@ -110,47 +112,47 @@ class BoughtRound:
     round : MoveRound
     """
 
-    def __init__(self, ask: Ask, counts: Counts, watch: ProgressListener) -> None:
+    def __init__(self, request: ConsolidationRequest, counts: Counts, listener: ProgressListener) -> None:
         self.counts = counts
-        self.bought = ask.market.stripped(counts)
-        self.round = ask.round_on(self.bought.snapshot, self.bought, watch, paid=True)
-        self._watch = watch
+        self.expanded = request.provisioning.stripped(counts)
+        self.round = request.round_on(self.expanded.snapshot, self.expanded, listener, paid=True)
+        self._listener = listener
 
     @cached_property
     def problem(self) -> Problem:
         """The round in the form that the encoders and heuristics use."""
-        return build_problem(self.round.cluster, self._watch, self.round.mobility)
+        return build_problem(self.round.cluster, self._listener, self.round.mobility)
 
     @cached_property
     def greedy(self) -> tuple[Move, ...]:
         """The bindings that kube-scheduler makes for the pending pods."""
-        found, _ = greedy_outcome(self.round.plain, watch=self._watch)
-        return tuple(found.moves) if found.admissible else ()
+        outcome, _ = greedy_outcome(self.round.plain, watch=self._listener)
+        return tuple(outcome.moves) if outcome.admissible else ()
 
     def named(self, moves: Iterable[Move]) -> list[Named]:
         """Return moves by names: numbers change from one purchase to the next."""
         cluster = self.round.cluster
-        found: list[Named] = []
+        named_moves: list[Named] = []
         for move in moves:
             match move:
                 case Bind(pod, node):
-                    found.append((Bind, cluster.pods[pod].key, cluster.node_names[node]))
+                    named_moves.append((Bind, cluster.pods[pod].key, cluster.node_names[node]))
                 case Mark(pod) | Leave(pod):
-                    found.append((type(move), cluster.pods[pod].key, ""))
+                    named_moves.append((type(move), cluster.pods[pod].key, ""))
                 case Deallocate(claim):
-                    found.append((Deallocate, claim_keys(cluster)[claim], ""))
-        return found
+                    named_moves.append((Deallocate, claim_keys(cluster)[claim], ""))
+        return named_moves
 
     def numbered(self, moves: Iterable[Named]) -> list[Move]:
         """Return moves by number."""
         cluster = self.round.cluster
-        found: list[Move] = []
+        numbered_moves: list[Move] = []
         for kind, key, node in moves:
             if kind is Deallocate:
-                found.append(Deallocate(claim_keys(cluster).index(key)))
+                numbered_moves.append(Deallocate(claim_keys(cluster).index(key)))
             elif kind is Bind:
-                found.append(Bind(cluster.pod_index[key], cluster.node_index[node]))
+                numbered_moves.append(Bind(cluster.pod_index[key], cluster.node_index[node]))
             else:
                 i = cluster.pod_index[key]
-                found.append(Mark(i) if kind is Mark else Leave(i))
-        return found
+                numbered_moves.append(Mark(i) if kind is Mark else Leave(i))
+        return numbered_moves

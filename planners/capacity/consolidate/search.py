@@ -20,10 +20,10 @@ from ....solver.search.scheduler import Method, schedule
 from ...disruption.rebalance.relaxation import MoveRelaxation
 from ..joint_search import JointModel
 from ..provision.estimate import Estimator
-from ..provision.order import Limits
+from ..provision.order import PurchaseLimits
 from ..provision.sample import sample
 from .one_by_one import one_by_one
-from .round import BoughtRound
+from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ....models.progress import ProgressListener
     from ..provision.trial import Counts
-    from .round import Ask
+    from .round import ConsolidationRequest
 
 # Shares of the remaining time: for the baseline, for one of several purchases, and for the relaxation.
 _BASELINE_SHARE: Final = 0.1
@@ -43,24 +43,27 @@ _SETUPS_FOR_ANSWER: Final = 4
 
 
 def search(
-    request: Ask, deadline: Deadline, begin: Callable[[str], None], listener: ProgressListener
+    request: ConsolidationRequest,
+    deadline: Deadline,
+    begin: Callable[[str], None],
+    listener: ProgressListener,
 ) -> tuple[ConsolidationState, PurchasePlan]:
     """Return the final state of the search, and the baseline's plan."""
-    market, limits = request.market, Limits(request.market.catalogue, None)
+    provisioning, limits = request.provisioning, PurchaseLimits(request.provisioning.catalogue, None)
     begin("one node at a time")
     estimate = limits.minimum
-    if market.waiting and market.catalogue.offers:
-        estimate = Estimator(market, sample(market), limits).order("price")[0]
+    if provisioning.pending and provisioning.catalogue.offers:
+        estimate = Estimator(provisioning, sample(provisioning), limits).order("price")[0]
     start = monotonic()
-    unchanged = PurchasePlan.of(BoughtRound(request, limits.minimum, listener), ())
+    unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), ())
     setup = monotonic() - start
     deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup, deadline.remaining / 4))
-    round_ = unchanged.round if estimate == limits.minimum else BoughtRound(request, estimate, listener)
+    round_ = unchanged.round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
     baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup)
     baseline = PurchasePlan.of(*one_by_one(request, round_, listener, baseline_deadline))
     state = ConsolidationState(
         unchanged.round.problem,
-        replace(market.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
+        replace(provisioning.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
         DEFAULT,
         None,
         monotonic(),
@@ -95,19 +98,19 @@ class AggregateBounds(Method):
     def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
         self._purchases, self._bounded = purchases, set[tuple[int, ...]]()
-        self._limits = Limits(state.request.market.catalogue, None)
+        self._limits = PurchaseLimits(state.request.provisioning.catalogue, None)
 
     @cached_property
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
         """The relaxation, and each offer's nodes in it. The first of them stands for all further copies."""
-        state, market = self.state, self.state.request.market
-        bought = market.stripped(tuple(max(count, 1) for count in self._limits.minimum))
-        round_ = state.request.round_on(bought.snapshot, bought, state.listener, paid=False)
+        state, provisioning = self.state, self.state.request.provisioning
+        expanded = provisioning.stripped(tuple(max(count, 1) for count in self._limits.minimum))
+        round_ = state.request.round_on(expanded.snapshot, expanded, state.listener, paid=False)
         cluster, problem = round_.cluster, build_problem(round_.cluster, state.listener, round_.mobility)
-        market.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
-        for name in map(tiers.scheduled, market.levels):
+        provisioning.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
+        for name in map(tiers.scheduled, provisioning.levels):
             state.add_bound(name, state.trivial_bound(name), ())
-        nodes = [[cluster.node_index[name] for name in names] for names in bought.nodes]
+        nodes = [[cluster.node_index[name] for name in names] for names in expanded.nodes]
         copies = {node: 1 for each in nodes for node in each}
         copies |= {each[0]: n - len(each) + 1 for each, n in zip(nodes, state.useful_nodes(), strict=True)}
         return MoveRelaxation(problem, state.names, copies), nodes
@@ -139,7 +142,7 @@ class AggregateBounds(Method):
     def _propose(self, deadline: Deadline) -> list[Counts]:
         """Return the purchases that place all pods. The zones of a group get equal shares."""
         state, limits, (relaxation, nodes) = self.state, self._limits, self._relaxation
-        levels = map(tiers.scheduled, state.request.market.levels)
+        levels = map(tiers.scheduled, state.request.provisioning.levels)
         if not (
             used := relaxation.suggested_use(deadline, [(name, state.bound(name, ())) for name in levels])
         ):
@@ -152,7 +155,7 @@ class AggregateBounds(Method):
             count = sum(sum(used.get(node, 0) for node in nodes[k]) - limits.minimum[k] for k in offers)
             for position, rounded in enumerate((math.floor(count), math.ceil(count))):
                 for _ in range(rounded):
-                    purchases[position] = limits.one_more(offers, purchases[position])
+                    purchases[position] = limits.with_one_node(offers, purchases[position])
         return list(dict.fromkeys(purchases))
 
 

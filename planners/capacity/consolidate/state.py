@@ -14,9 +14,9 @@ from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NODES
 from ..joint_search import BuyingState
-from ..provision.order import Limits
-from .master import Master
-from .round import BoughtRound
+from ..provision.order import PurchaseLimits
+from .master import ConsolidationMaster
+from .round import PurchaseRound
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ..provision.trial import Counts
-    from .round import Ask
+    from .round import ConsolidationRequest
 
 # A new node has its own DaemonSet pods and literals, so it enlarges the master problem by at least this much.
 _MIN_PAIRS_PER_NEW_NODE: Final = 100
@@ -35,12 +35,12 @@ _MIN_PAIRS_PER_NEW_NODE: Final = 100
 class PurchasePlan:
     """The round after a purchase, with a plan of moves and its tiers."""
 
-    round: BoughtRound
+    round: PurchaseRound
     outcome: Outcome
     value: ObjectiveVector
 
     @classmethod
-    def of(cls, round_: BoughtRound, moves: Sequence[Move]) -> PurchasePlan:
+    def of(cls, round_: PurchaseRound, moves: Sequence[Move]) -> PurchasePlan:
         """Evaluate some moves."""
         outcome, end = outcome_of(round_.problem, moves)
         return cls(round_, outcome, value_of(round_.round.cluster, round_.round.mobility, outcome, end))
@@ -68,7 +68,7 @@ class ConsolidationState(BuyingState):
         A plan for each purchase whose round is built.
     """
 
-    request: Ask
+    request: ConsolidationRequest
     best: PurchasePlan
     listener: ProgressListener
     starts: dict[Counts, PurchasePlan] = field(default_factory=dict)
@@ -80,8 +80,10 @@ class ConsolidationState(BuyingState):
 
     def trivial_bound(self, name: str) -> int:
         """Return the pods that some node takes, or zero cost."""
-        market = self.request.market
-        return dict(zip(map(tiers.scheduled, market.levels), market.most, strict=True)).get(name, 0)
+        provisioning = self.request.provisioning
+        return dict(zip(map(tiers.scheduled, provisioning.levels), provisioning.max_placed, strict=True)).get(
+            name, 0
+        )
 
     @property
     def best_purchase(self) -> Counts:
@@ -90,15 +92,15 @@ class ConsolidationState(BuyingState):
 
     def useful_nodes(self) -> Counts:
         """Each new node has a pod. Once no more pods can be placed, all cost no more than the best plan."""
-        market = self.request.market
+        provisioning = self.request.provisioning
         catalogue, pods = (
-            market.catalogue,
-            len(market.waiting) + len(self.best.round.round.mobility.successors),
+            provisioning.catalogue,
+            len(provisioning.pending) + len(self.best.round.round.mobility.successors),
         )
-        is_complete = not any(self.gaps()[: len(market.levels)])
+        is_complete = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.most for item in catalogue.limits}
         max_nodes = []
-        for offer, minimum in zip(catalogue.offers, Limits(catalogue, None).minimum, strict=True):
+        for offer, minimum in zip(catalogue.offers, PurchaseLimits(catalogue, None).minimum, strict=True):
             limits = [max(pods, self.request.minimum[offer.group])]
             limits += [limit for limit in (offer.stock, group_limits[offer.group]) if limit is not None]
             if is_complete and offer.price:
@@ -111,9 +113,9 @@ class ConsolidationState(BuyingState):
         classes, new_nodes = len(self.problem.classes), sum(max_nodes)
         return max(classes * (new_nodes + self.problem.cluster.n_nodes), _MIN_PAIRS_PER_NEW_NODE * new_nodes)
 
-    def master(self, max_nodes: Counts) -> Master:
+    def master(self, max_nodes: Counts) -> ConsolidationMaster:
         """See `BuyingState`."""
-        return Master(self.request, max_nodes, self.listener)
+        return ConsolidationMaster(self.request, max_nodes, self.listener)
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """See `BuyingState`. A repeated search continues from the purchase's plan, with another seed."""
@@ -122,7 +124,7 @@ class ConsolidationState(BuyingState):
         self.begin(f"moves with {sum(counts)} new nodes")
         with uninterrupted():
             start = self.starts.get(counts)
-            round_ = BoughtRound(self.request, counts, self.listener) if start is None else start.round
+            round_ = PurchaseRound(self.request, counts, self.listener) if start is None else start.round
             seed = self.options.seed + self._searches
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(round_.problem, options, None, self.listener)

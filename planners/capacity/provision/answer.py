@@ -19,10 +19,10 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...assumptions import about, of_purchase
 from .master import PRICE
-from .owned import owned_nodes, what_is_left
+from .owned import owned_nodes, remaining_offers
 from .search import search
-from .trial import Market
-from .unhelped import offer_refusals
+from .trial import ProvisioningProblem
+from .unhelped import offer_rejections
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
-    from .search import Found
-    from .trial import Change, Trial
+    from .search import PurchaseResult
+    from .trial import Change, PurchaseEvaluation
 
 
 def provision(
@@ -78,60 +78,60 @@ def provision(
     start = monotonic()
     options = options or SolveOptions()
     owned = owned_nodes(snapshot, catalogue, group_label)
-    catalogue = what_is_left(catalogue, owned)
-    market = Market(snapshot, catalogue, options, change, progress, watch)
-    found = search(market, max_price, Deadline(start + options.time_limit), begin)
-    best = found.best
+    catalogue = remaining_offers(catalogue, owned)
+    provisioning = ProvisioningProblem(snapshot, catalogue, options, change, progress, watch)
+    result = search(provisioning, max_price, Deadline(start + options.time_limit), begin)
+    best = result.best
     heuristics = tuple(
-        Heuristic(expander=name, purchase=_purchase(market, trial))
-        for name, trial in found.heuristics.items()
+        Heuristic(expander=name, purchase=_purchase(provisioning, trial))
+        for name, trial in result.heuristics.items()
     )
-    reported = tuple(_tiers(market, found))
-    as_good = [trial.price for trial in found.heuristics.values() if trial.placed >= best.placed]
+    reported = tuple(_tiers(provisioning, result))
+    as_good = [trial.price for trial in result.heuristics.values() if trial.placed >= best.placed]
     placed = best.plan.placed()
-    unqueued = {item.pod for item in best.plan.unschedulable} - market.waiting.keys()
+    unqueued = {item.pod for item in best.plan.unschedulable} - provisioning.pending.keys()
     gated = [pod.key for pod in snapshot.pods if pod.key in unqueued and pod.spec.scheduling_gates]
     unmapped = [pod.key for pod in snapshot.pods if pod.key in unqueued and not pod.spec.scheduling_gates]
     return Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / MILLION,
         status="OPTIMAL" if all(tier.proven for tier in reported) else "FEASIBLE",
-        purchase=_purchase(market, best),
+        purchase=_purchase(provisioning, best),
         tiers=reported,
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / MILLION if as_good else None,
-        waiting=tuple(sorted(pod for pod in (*market.waiting, *gated, *unmapped) if pod not in placed)),
-        refusals=() if found.interrupted else tuple(offer_refusals(market, best, max_price)),
-        daemons=market.bought(best.counts).daemons,
+        waiting=tuple(sorted(pod for pod in (*provisioning.pending, *gated, *unmapped) if pod not in placed)),
+        refusals=() if result.interrupted else tuple(offer_rejections(provisioning, best, max_price)),
+        daemons=provisioning.expanded(best.counts).daemons,
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
         greedy_scheduled=sum(best.greedy_placed),
         needs_steering=best.greedy_placed < best.placed,
         unsteered=None
-        if found.unsteered is None
+        if result.unsteered is None
         else UnsteeredPurchase(
-            purchase=_purchase(market, found.unsteered),
-            changes=catalogue.change_set(found.unsteered.counts).document(),
+            purchase=_purchase(provisioning, result.unsteered),
+            changes=catalogue.change_set(result.unsteered.counts).document(),
         ),
-        methods=found.methods,
+        methods=result.methods,
         assumptions=(
             "no running pod moves or is preempted",
             *about("no node is bought for pods with scheduling gates", gated),
             *about("no node is bought for pods whose scheduler has no profile", unmapped),
             *of_purchase(snapshot, catalogue, owned),
         ),
-        interrupted=found.interrupted,
+        interrupted=result.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
 
 
-def _purchase(market: Market, trial: Trial) -> Purchase:
-    on: dict[str, list[str]] = {}
+def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> Purchase:
+    pods_by_node: dict[str, list[str]] = {}
     for pod, node in trial.plan.placed().items():
-        if pod in market.waiting:
-            on.setdefault(node, []).append(pod)
-    offers = market.catalogue.offers
-    names = market.bought(trial.counts).nodes
+        if pod in provisioning.pending:
+            pods_by_node.setdefault(node, []).append(pod)
+    offers = provisioning.catalogue.offers
+    names = provisioning.expanded(trial.counts).nodes
     return Purchase(
         bought=tuple(
             BoughtNodes(
@@ -140,9 +140,9 @@ def _purchase(market: Market, trial: Trial) -> Purchase:
                 count=n,
                 price=offer.price / MILLION,
                 cost=n * offer.price / MILLION,
-                nodes={name: tuple(sorted(on.get(name, ()))) for name in there},
+                nodes={name: tuple(sorted(pods_by_node.get(name, ()))) for name in node_names},
             )
-            for offer, n, there in zip(offers, trial.counts, names, strict=True)
+            for offer, n, node_names in zip(offers, trial.counts, names, strict=True)
             if n
         ),
         price=trial.price / MILLION,
@@ -151,15 +151,15 @@ def _purchase(market: Market, trial: Trial) -> Purchase:
     )
 
 
-def _tiers(market: Market, found: Found) -> Iterator[PurchaseTier]:
-    best = found.best
+def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterator[PurchaseTier]:
+    best = result.best
     values = [
-        *((tiers.scheduled(level), n) for level, n in zip(market.levels, best.placed, strict=True)),
+        *((tiers.scheduled(level), n) for level, n in zip(provisioning.levels, best.placed, strict=True)),
         (PRICE, best.price),
         ("nodes", sum(best.counts)),
     ]
     for name, value in values:
-        bound, unit = found.bounds.get(name), MILLION if name == PRICE else 1
+        bound, unit = result.bounds.get(name), MILLION if name == PRICE else 1
         yield PurchaseTier(
             name=name,
             sense="max" if name.startswith("scheduled") else "min",

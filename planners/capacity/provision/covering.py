@@ -13,7 +13,7 @@ from ...packing.aggregate.dimensions import capacity_tables
 
 if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
-    from .order import Floats, Limits
+    from .order import Floats, PurchaseLimits
     from .sample import Sample
     from .trial import Counts
 
@@ -24,18 +24,18 @@ _MAX_CLASSES: Final = 96
 class Covering:
     """Fills new nodes by capacity alone. The caller finds out whether the pods can really go there."""
 
-    def __init__(self, sample: Sample, limits: Limits) -> None:
+    def __init__(self, sample: Sample, limits: PurchaseLimits) -> None:
         problem, self._limits = sample.problem, limits
         free, demand = capacity_tables(problem)
         self._capacity, self._demand = free[:, sample.nodes].astype(float), demand.astype(float)
-        self.takes = sample.takes(sample.nodes)
+        self.pod_limits = sample.pod_limits(sample.nodes)
         self._prices = np.array([offer.price for offer in limits.catalogue.offers], dtype=float)
         self._priority = np.array([cls.priority for cls in problem.classes])
         self._colocated = np.array(
             [_is_colocated(sample, cls.pod) for cls in problem.classes], dtype=np.bool_
         )
 
-    def more_nodes(self, counts: Counts, pods: Ints, allowed: Bools | None = None) -> list[int]:
+    def additional_nodes(self, counts: Counts, pods: Ints, allowed: Bools | None = None) -> list[int]:
         """Return the offers of the nodes to add to a purchase, within the limits.
 
         Parameters
@@ -44,35 +44,35 @@ class Covering:
         allowed : bool[C, K], optional
             The offers that each class may use.
         """
-        takes = self.takes if allowed is None else self.takes * allowed
-        pods, added = pods * takes.any(axis=1), list[int]()
+        pod_limits = self.pod_limits if allowed is None else self.pod_limits * allowed
+        pods, added = pods * pod_limits.any(axis=1), list[int]()
         size = self._demand @ (1 / np.maximum(pods @ self._demand, 1)) + 1e-9
         order = np.lexsort((-size, -self._priority))
         rotating = not self._colocated[pods > 0].any()
         while len(active := order[pods[order] > 0]):
             classes = active[:: 1 + len(active) // _MAX_CLASSES]
-            held = self._fill(classes, pods, takes)
-            useful = np.flatnonzero(held[0])
-            price = np.round(self._prices[useful] / (size[classes] @ held)[useful], 3)
+            contents = self._fill(classes, pods, pod_limits)
+            useful = np.flatnonzero(contents[0])
+            price = np.round(self._prices[useful] / (size[classes] @ contents)[useful], 3)
             ranked = useful[np.lexsort((np.array(counts)[useful] * rotating, price))].tolist()
-            choices = ((k, self._limits.one_more([k], counts)) for k in ranked)
+            choices = ((k, self._limits.with_one_node([k], counts)) for k in ranked)
             if (choice := next((pair for pair in choices if pair[1] != counts), None)) is None:
                 pods[classes[0]] = 0
                 continue
             added.append(choice[0])
             counts = choice[1]
-            pods[classes] -= held[:, choice[0]]
+            pods[classes] -= contents[:, choice[0]]
         return added
 
-    def _fill(self, classes: Ints, pods: Ints, takes: Ints) -> Ints:
+    def _fill(self, classes: Ints, pods: Ints, pod_limits: Ints) -> Ints:
         """Return the pods of some classes that one node of each offer holds, first fit; (classes, K)."""
         free: Floats = self._capacity.copy()
-        held = np.minimum(takes[classes], pods[classes, None])
-        for row, demand in zip(held, self._demand[classes], strict=True):
-            if (asked := demand > 0).any():
-                row[:] = np.minimum(row, (free[asked] // demand[asked, None]).min(axis=0))
+        contents = np.minimum(pod_limits[classes], pods[classes, None])
+        for row, demand in zip(contents, self._demand[classes], strict=True):
+            if (requested := demand > 0).any():
+                row[:] = np.minimum(row, (free[requested] // demand[requested, None]).min(axis=0))
                 free -= demand[:, None] * row
-        return held
+        return contents
 
 
 def _is_colocated(sample: Sample, pod: int) -> bool:

@@ -17,72 +17,72 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
-from .tally import Tally
+from .tally import FirstFitPacker
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .order import Limits, Option
+    from .order import ExpansionOption, PurchaseLimits
     from .sample import Sample
-    from .trial import Counts, Market
+    from .trial import Counts, ProvisioningProblem
 
 Expander = Literal["least-waste", "price"]
 EXPANDERS: Final[tuple[Expander, ...]] = ("least-waste", "price")
 
 # Offers that are tried at each step.
-TRIED: Final = 8
+OFFERS_PER_STEP: Final = 8
 
 
 class Estimator:
     """Orders as the autoscaler makes them. Offers are taken while the limits allow them."""
 
-    def __init__(self, market: Market, sample: Sample, limits: Limits) -> None:
-        self._market, self._sample, self._limits = market, sample, limits
+    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+        self._provisioning, self._sample, self._limits = provisioning, sample, limits
 
     def order(self, expander: Expander) -> tuple[Counts, dict[str, str]]:
         """Order nodes until no offer helps; return the purchase, and the node that it meant for each pod."""
-        market, counts = self._market, self._limits.minimum
-        engine = Tally(market, self._sample, self._limits)
-        placed, pods = engine.settle(counts, {})
+        provisioning, counts = self._provisioning, self._limits.minimum
+        packer = FirstFitPacker(provisioning, self._sample, self._limits)
+        placed, pods = packer.place_on_nodes(counts, {})
         while pods:
-            options: list[Option] = []
-            for rank, offer in enumerate(self._promising(pods, expander), 1):
-                if option := engine.tried(offer, counts, placed):
+            options: list[ExpansionOption] = []
+            for rank, offer in enumerate(self._ranked_offers(pods, expander), 1):
+                if option := packer.expansion_option(offer, counts, placed):
                     options.append(option)
-                if options and rank % TRIED == 0:
+                if options and rank % OFFERS_PER_STEP == 0:
                     break
             if not options:
                 break
             chosen = min(options, key=lambda option: self._rank(option, expander))
             counts = chosen.counts
-            placed, pods = engine.settle(counts, {**placed, **chosen.pods})
-        return counts, engine.node_names(counts, placed)
+            placed, pods = packer.place_on_nodes(counts, {**placed, **chosen.pods})
+        return counts, packer.node_names(counts, placed)
 
-    def _rank(self, option: Option, expander: Expander) -> tuple[float, float, str]:
-        offer = self._market.catalogue.offers[option.offer]
+    def _rank(self, option: ExpansionOption, expander: Expander) -> tuple[float, float, str]:
+        offer = self._provisioning.catalogue.offers[option.offer]
         cost = option.nodes * offer.price / len(option.pods)
         return (cost if expander == "price" else option.waste, -len(option.pods), offer.name)
 
-    def _promising(self, pods: Sequence[str], expander: Expander) -> list[int]:
+    def _ranked_offers(self, pods: Sequence[str], expander: Expander) -> list[int]:
         """Rank the offers that take a pod by their total capacity alone; zones take turns."""
-        sample, offers = self._sample, self._market.catalogue.offers
-        problem, wanted = sample.problem, {*pods}
-        number = [sum(problem.cluster.pods[i].key in wanted for i in cls.pods) for cls in problem.classes]
-        takes = np.minimum(sample.takes(sample.nodes), np.array(number)[:, None])
+        sample, offers = self._sample, self._provisioning.catalogue.offers
+        problem, pod_keys = sample.problem, {*pods}
+        pending = [sum(problem.cluster.pods[i].key in pod_keys for i in cls.pods) for cls in problem.classes]
+        pod_limits = np.minimum(sample.pod_limits(sample.nodes), np.array(pending)[:, None])
         capacity = np.maximum(np.asarray(problem.free_now[:, sample.nodes], dtype=float), 0)
         requests = np.array([cls.request for cls in problem.classes], dtype=float)
         ranked = []
         for k, offer in enumerate(offers):
-            taken = np.where(takes[:, k] > 0, number, 0)
-            asked = taken @ requests
-            if not taken.any():
+            accepted = np.where(pod_limits[:, k] > 0, pending, 0)
+            demand = accepted @ requests
+            if not accepted.any():
                 continue
-            shares = np.divide(asked, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
-            slots = taken.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
+            shares = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
+            slots = accepted.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
             nodes = max(1.0, np.ceil(max(slots, *shares)))
             wasted = 2 - shares[:2].sum() / nodes
-            first = nodes * offer.price / taken.sum() if expander == "price" else wasted
-            ranked.append((first, -int(taken.sum()), offer.name, k))
+            score = nodes * offer.price / accepted.sum() if expander == "price" else wasted
+            ranked.append((score, -int(accepted.sum()), offer.name, k))
         by_zone: dict[str, list[int]] = {}
         for *_, k in sorted(ranked):
             by_zone.setdefault(offers[k].zone, []).append(k)

@@ -54,9 +54,9 @@ class PurchaseSearch:
         self.best, self.costs = start, supply.costs(start)
         problem = supply.sample.problem
         self._model = model = base_model(problem)
-        self._random = np.random.default_rng(supply.market.options.seed)
+        self._random = np.random.default_rng(supply.provisioning.options.seed)
         self._n_levels = len(supply.levels)
-        self._ideal = tuple(-n for n in supply.market.most)
+        self._ideal = tuple(-n for n in supply.provisioning.max_placed)
         self._seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
         self._zone = problem.cluster.domains(ZONE).ids
         counters = (*model.counters, *model.gangs.counters)
@@ -83,14 +83,17 @@ class PurchaseSearch:
         supply, goal, levels = self._supply, self._ideal, self._n_levels
         best = current = self._pack(hint, goal, deadline.remaining / 2)
         zones = self._zone[supply.sample.nodes]
-        allowed, gained, displaced = np.ones(self._covering.takes.shape, dtype=np.bool_), False, False
+        allowed, gained, displaced = np.ones(self._covering.pod_limits.shape, dtype=np.bool_), False, False
         while (absent := supply.absent(current)).any() and not self._is_beaten(current):
             counts = supply.counts(current.offers)
-            if not (added := self._covering.more_nodes(counts, absent, allowed)) and gained:
+            if not (added := self._covering.additional_nodes(counts, absent, allowed)) and gained:
                 current, allowed[:], gained, displaced = supply.trimmed(best), True, False, False
                 continue
             if not (added or displaced):
-                added, displaced = self._covering.more_nodes(counts, self._in_the_way(current, absent)), True
+                added, displaced = (
+                    self._covering.additional_nodes(counts, self._blocking_pods(current, absent)),
+                    True,
+                )
             if not added:
                 break
             current = self._pack(supply.changed(current, (), added), goal, self._seconds)
@@ -99,12 +102,12 @@ class PurchaseSearch:
                 best, gained = current, not deadline.expired
         return self._offer_trimmed(best)
 
-    def _in_the_way(self, packing: Packing, absent: Ints) -> Ints:
+    def _blocking_pods(self, packing: Packing, absent: Ints) -> Ints:
         """Count, by class, some pods that could leave an existing node which an absent pod may use."""
         supply, model = self._supply, self._model
-        wanted = np.logical_or.reduce([model.regions[k] for k in np.unique(model.region[absent > 0])])
-        blocking = np.isin(packing.nodes, np.flatnonzero(wanted[supply.existing]))
-        pods = np.flatnonzero(blocking & self._covering.takes[supply.pod_class].any(axis=1))
+        usable = np.logical_or.reduce([model.regions[k] for k in np.unique(model.region[absent > 0])])
+        blocking = np.isin(packing.nodes, np.flatnonzero(usable[supply.existing]))
+        pods = np.flatnonzero(blocking & self._covering.pod_limits[supply.pod_class].any(axis=1))
         chosen = self._random.permutation(pods)[: _DISPLACED * absent.sum()]
         return np.bincount(supply.pod_class[chosen], minlength=len(absent))
 
@@ -177,12 +180,12 @@ class PurchaseSearch:
 
     def _is_permitted(self, exchange: Exchange, failures: int = _MAX_FAILURES) -> bool:
         offers = np.append(np.delete(self.best.offers, exchange[0]), np.array(exchange[1], dtype=np.int64))
-        fresh = self._failures[self._key(exchange)] < failures
-        return fresh and self._supply.limits.permit(self._supply.counts(offers))
+        is_untried = self._failures[self._key(exchange)] < failures
+        return is_untried and self._supply.limits.permit(self._supply.counts(offers))
 
     def _offers_for(self, classes: Ints) -> Ints:
         """Return the offers whose nodes take all of some classes."""
-        return np.flatnonzero((self._covering.takes[classes] > 0).all(axis=0))
+        return np.flatnonzero((self._covering.pod_limits[classes] > 0).all(axis=0))
 
     def _downsizing(self, load: Floats) -> Exchange | None:
         """Replace each node whose pods all fit on a cheaper one in its zone."""
@@ -253,8 +256,12 @@ class PurchaseSearch:
                 return closing.tolist(), opening
             if not len(offers := offers[supply.prices[offers] <= saving]):
                 break
-            enough = offers[(supplied[offers] + slack >= 0).all(axis=1) & (supply.prices[offers] < saving)]
-            opening.append(int(random.choice(enough if len(enough) and random.random() < 0.7 else offers)))
+            sufficient = offers[
+                (supplied[offers] + slack >= 0).all(axis=1) & (supply.prices[offers] < saving)
+            ]
+            opening.append(
+                int(random.choice(sufficient if len(sufficient) and random.random() < 0.7 else offers))
+            )
             saving, slack = saving - int(supply.prices[opening[-1]]), slack + supplied[opening[-1]]
         return None
 
@@ -264,11 +271,11 @@ class PurchaseSearch:
         capacity, price = self._model.capacity[supply.sample.nodes], max(int(supply.prices[offer]), 1)
         freed = np.cumsum(supply.prices[self.best.offers[nodes]])
         opened = np.minimum((freed - 1) // price, len(supply.pod_class))
-        left = (
+        remaining_slack = (
             slack + opened[:, None] * capacity[offer] - np.cumsum(capacity[self.best.offers[nodes]], axis=0)
         )
         valid = np.flatnonzero(
-            (left >= 0).all(axis=1) & (opened > 0) & (freed - opened * price <= max_saving)
+            (remaining_slack >= 0).all(axis=1) & (opened > 0) & (freed - opened * price <= max_saving)
         )
         if not len(valid):
             return None

@@ -42,12 +42,12 @@ if TYPE_CHECKING:
     from ....models.kubernetes.pod import Pod
     from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
-    from .trial import Bought, Counts, Market
+    from .trial import Counts, ExpandedCluster, ProvisioningProblem
 
 PRICE = tiers.PRICE
 
 
-class Master:
+class PurchaseMaster:
     """The master problem, rebuilt for each search.
 
     Parameters
@@ -58,12 +58,12 @@ class Master:
         The most that a purchase may cost, in millionths.
     """
 
-    def __init__(self, market: Market, most: Counts, budget: int | None) -> None:
-        self._market = market
+    def __init__(self, provisioning: ProvisioningProblem, max_nodes: Counts, budget: int | None) -> None:
+        self._provisioning = provisioning
         self._budget = budget
-        bought = market.stripped(most)
-        cluster = disentangled(bought)
-        self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in bought.nodes)
+        expanded = provisioning.stripped(max_nodes)
+        cluster = without_daemon_coupling(expanded)
+        self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
         self.problem: Problem = replace(build_problem(cluster), optional=optional)
         self.excluded: list[Counts] = []
@@ -73,25 +73,25 @@ class Master:
         """Pairs of a class and a node."""
         return sum(int(cls.mask.sum()) for cls in self.problem.classes)
 
-    def search(self, until: Deadline) -> tuple[LexicographicResult, Counts | None]:
+    def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
-        model = RoundModel(self.problem, replace(self._market.options, prefer="none"))
+        model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
         levels = [
-            model.goals.get(tiers.scheduled(level)) or _nothing(tiers.scheduled(level))
-            for level in self._market.levels
+            model.goals.get(tiers.scheduled(level)) or _empty_goal(tiers.scheduled(level))
+            for level in self._provisioning.levels
         ]
-        offers = purchase_rows(model.context, self._nodes, self._market.catalogue, self.excluded)
+        offers = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         price, nodes = Terms(), Terms()
-        for terms, offer in zip(offers, self._market.catalogue.offers, strict=True):
+        for terms, offer in zip(offers, self._provisioning.catalogue.offers, strict=True):
             price.extend(terms, offer.price)
             nodes.extend(terms)
         if self._budget is not None:
             model.context.model.add(price.expression() <= self._budget)
-        goals = [*levels, _least(PRICE, price), _least(NODES, nodes)]
-        found = solve_lexicographic(model.context.model, goals, self._market.options, until)
-        if found.solution is None:
-            return found, None
-        return found, tuple(found.value(_least("", terms)) for terms in offers)
+        goals = [*levels, _cost_goal(PRICE, price), _cost_goal(NODES, nodes)]
+        result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
+        if result.solution is None:
+            return result, None
+        return result, tuple(result.value(_cost_goal("", terms)) for terms in offers)
 
 
 def purchase_rows(
@@ -134,15 +134,15 @@ def purchase_rows(
     return offers
 
 
-def _least(name: str, terms: Terms) -> Goal:
+def _cost_goal(name: str, terms: Terms) -> Goal:
     return Goal(name, "min", terms, terms.low, terms.high)
 
 
-def _nothing(name: str) -> Goal:
+def _empty_goal(name: str) -> Goal:
     return Goal(name, "max", Terms(), 0, 0)
 
 
-def disentangled(bought: Bought, movers: Container[str] = frozenset()) -> Cluster:
+def without_daemon_coupling(expanded: ExpandedCluster, movers: Container[str] = frozenset()) -> Cluster:
     """Return the cluster, relaxed if the DaemonSet pods of new nodes affect other nodes.
 
     They do so through spread or affinity over multi-node domains, for which the model cannot make them depend
@@ -153,22 +153,22 @@ def disentangled(bought: Bought, movers: Container[str] = frozenset()) -> Cluste
     movers : container of str
         The keys of the running pods that may move.
     """
-    cluster = build_cluster(bought.snapshot)
-    new = {name for names in bought.nodes for name in names}
-    there = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
-    daemons = tuple({cluster.pods[i].unit: i for i in there}.values())
-    coming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movers)]
-    classes = {cluster.pods[i].cls: i for i in coming}
-    freed = {kind for kind, i in classes.items() if _matters(cluster, i, daemons)}
-    if not freed:
+    cluster = build_cluster(expanded.snapshot)
+    new = {name for names in expanded.nodes for name in names}
+    on_new_nodes = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
+    daemons = tuple({cluster.pods[i].unit: i for i in on_new_nodes}.values())
+    incoming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movers)]
+    classes = {cluster.pods[i].cls: i for i in incoming}
+    relaxed = {kind for kind, i in classes.items() if _depends_on_daemons(cluster, i, daemons)}
+    if not relaxed:
         return cluster
-    keys = {cluster.pods[i].key for i in coming if cluster.pods[i].cls in freed}
-    keys |= {cluster.pods[i].key for i in there}
-    pods = (_free_of_others(pod) if pod.key in keys else pod for pod in bought.snapshot.pods)
-    return build_cluster(replace(bought.snapshot, pods=tuple(pods)))
+    keys = {cluster.pods[i].key for i in incoming if cluster.pods[i].cls in relaxed}
+    keys |= {cluster.pods[i].key for i in on_new_nodes}
+    pods = (_without_pod_constraints(pod) if pod.key in keys else pod for pod in expanded.snapshot.pods)
+    return build_cluster(replace(expanded.snapshot, pods=tuple(pods)))
 
 
-def _free_of_others(pod: Pod) -> Pod:
+def _without_pod_constraints(pod: Pod) -> Pod:
     """Return the pod without its constraints on other pods."""
     affinity = pod.spec.affinity
     if affinity is not None:
@@ -177,7 +177,7 @@ def _free_of_others(pod: Pod) -> Pod:
     return pod.model_copy(update={"spec": spec})
 
 
-def _matters(cluster: Cluster, i: int, daemons: Sequence[int]) -> bool:
+def _depends_on_daemons(cluster: Cluster, i: int, daemons: Sequence[int]) -> bool:
     wide = [c for c in hard_constraints(cluster, i) if c.topology_key != HOSTNAME]
     repelled = [term for term in required_anti_affinity(cluster, i) if term.topology_key != HOSTNAME]
     # whether a pod may be the first of its kind depends on all nodes, whatever the key

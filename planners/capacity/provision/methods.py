@@ -54,13 +54,13 @@ class AggregateBounds(_PurchaseMethod):
     def _relaxation(self) -> PurchaseRelaxation:
         return PurchaseRelaxation(self.state.supply, self.state.max_nodes)
 
-    def _lacks_price_bound(self, tier: int) -> bool:
+    def _needs_price_bound(self, tier: int) -> bool:
         state = self.state
         return state.names[tier] == PRICE and not state.is_complete and state.costs[:tier] not in self._priced
 
     def applies(self, tier: int) -> bool:
         """Whether it is unsolved, or the price of an incomplete placement has yet to be bounded."""
-        return (not self._solved and self._is_first_open(tier)) or self._lacks_price_bound(tier)
+        return (not self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has had no turn."""
@@ -78,7 +78,7 @@ class AggregateBounds(_PurchaseMethod):
             self._relaxation,
             min(Deadline.after(budget), max(state.deadline, Deadline.after(_MIN_SECONDS))),
         )
-        if self._turns and self._lacks_price_bound(tier):
+        if self._turns and self._needs_price_bound(tier):
             self._priced.add(state.costs[:tier])
             self._solve(PRICE, state.above(tier), deadline)
             return True
@@ -203,9 +203,9 @@ class PricedPurchases(PricedSearch):
         """See `PricedSearch`."""
         state = self.state
         if (price := self._max_price(tier)) not in self._models:
-            bought = state.supply.counts(state.packing().offers)
+            current = state.supply.counts(state.packing().offers)
             self._models[price] = state.supply.choice_model(
-                tuple(map(max, state.nodes_within(price), bought))
+                tuple(map(max, state.nodes_within(price), current))
             )
         return self._models[price]
 

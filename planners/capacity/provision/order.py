@@ -29,7 +29,7 @@ _DECIMALS: Final = 12
 
 
 @dataclass(frozen=True)
-class Option:
+class ExpansionOption:
     """Nodes of an offer that are ordered together.
 
     Attributes
@@ -52,7 +52,7 @@ class Option:
 
 
 @dataclass(frozen=True)
-class Limits:
+class PurchaseLimits:
     """The limits on an order; `budget` is the maximum price in millionths, or None."""
 
     catalogue: Catalogue
@@ -70,30 +70,30 @@ class Limits:
                 counts[k] = missing if stock is None else min(missing, stock)
                 missing -= counts[k]
             if missing:
-                words = f"its min is {limits.least}, but only {limits.least - missing} can be provisioned"
-                raise KubestowError(f"node group {limits.name}: {words}")
-        found = tuple(counts)
+                reason = f"its min is {limits.least}, but only {limits.least - missing} can be provisioned"
+                raise KubestowError(f"node group {limits.name}: {reason}")
+        purchase = tuple(counts)
         for shared in catalogue.shared:
-            if shared.left(found) < 0:
+            if shared.left(purchase) < 0:
                 raise KubestowError(
                     f"the node groups' min exceeds {shared.name}; lower it or raise the limit"
                 )
-        if budget is not None and catalogue.price(found) > budget:
-            words = f"{money(catalogue.price(found))}, but the price limit is {money(budget)}"
-            raise KubestowError(f"the minimum sizes of the node groups (min) alone cost {words}")
-        return found
+        if budget is not None and catalogue.price(purchase) > budget:
+            reason = f"{money(catalogue.price(purchase))}, but the price limit is {money(budget)}"
+            raise KubestowError(f"the minimum sizes of the node groups (min) alone cost {reason}")
+        return purchase
 
-    def one_more(self, offers: Iterable[int], counts: Counts) -> Counts:
+    def with_one_node(self, offers: Iterable[int], counts: Counts) -> Counts:
         """Add a node of the offer that has fewest, if the limits allow any of them."""
         for k in sorted(offers, key=counts.__getitem__):
-            if self.permit(more := (*counts[:k], counts[k] + 1, *counts[k + 1 :])):
-                return more
+            if self.permit(larger := (*counts[:k], counts[k] + 1, *counts[k + 1 :])):
+                return larger
         return counts
 
     def permit(self, counts: Counts) -> bool:
         """Whether a purchase respects stock, limits and the budget."""
         affordable = self.budget is None or self.catalogue.price(counts) <= self.budget
-        return not self.bind or (affordable and self.catalogue.allows(counts))
+        return not self.are_set or (affordable and self.catalogue.allows(counts))
 
     def reaches_minimum(self, counts: Counts) -> bool:
         """Whether a purchase has the minimum size of every group."""
@@ -101,7 +101,7 @@ class Limits:
         return all(sum(counts[k] for k in self.catalogue.of_group(g.name)) >= g.least for g in groups)
 
     @cached_property
-    def bind(self) -> bool:
+    def are_set(self) -> bool:
         """Whether there are any, in which case offers with equivalent nodes still differ."""
         limits = self.catalogue.limits
         return (
@@ -112,7 +112,7 @@ class Limits:
         )
 
 
-def decreasing(pods: Ints, priorities: Ints, usage: Floats, whole: Floats) -> Ints:
+def decreasing(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
     """Order pods by importance, then by decreasing sum of their requested resource shares.
 
     Parameters
@@ -124,5 +124,5 @@ def decreasing(pods: Ints, priorities: Ints, usage: Floats, whole: Floats) -> In
     whole : float array (R,)
         The total capacity of all nodes, by resource.
     """
-    sizes = np.round((usage / np.maximum(whole, 1.0)).sum(axis=1), _DECIMALS)
+    sizes = np.round((usage / np.maximum(total_capacity, 1.0)).sum(axis=1), _DECIMALS)
     return np.asarray(pods[np.lexsort((pods, -sizes, -priorities))])

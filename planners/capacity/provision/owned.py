@@ -26,25 +26,25 @@ _COMMON: Final = frozenset(
 
 
 def owned_nodes(snapshot: Snapshot, catalogue: Catalogue, group_label: str = "") -> dict[str, int]:
-    """Return the nodes that are of an offer: name -> place of the offer.
+    """Return the index of each existing node's offer, by node name.
 
-    A worker node is of an offer whose zone it is in, and
+    A worker node matches an offer if it is in the offer's zone, and:
 
-    - with `group_label`, whose group's name is the value of that label;
-    - else, where the template has an instance type, whose instance type, and capacity type if the node has
-      one, are the node's;
-    - else, all whose template's labels the node has, if one is more specific than location and platform.
+    - with `group_label`, that label's value is the name of the offer's group;
+    - otherwise, if the template has an instance type, the node has the same one, and the same capacity type
+      if it has any;
+    - otherwise, the node has all labels of the template, and one is more specific than location and platform.
 
-    Of several offers it is the one with the most labels, then the first.
+    If several offers match, the one with the most labels wins, and then the first.
     """
-    found: dict[str, int] = {}
+    offer_by_node: dict[str, int] = {}
     offers = sorted(enumerate(catalogue.offers), key=lambda item: (-len(_labels(item[1])), item[0]))
     for node in snapshot.nodes:
         for k, offer in offers:
-            if _is_of(node, offer, group_label) and not is_control_plane(node):
-                found[node.name] = k
+            if _matches_offer(node, offer, group_label) and not is_control_plane(node):
+                offer_by_node[node.name] = k
                 break
-    return found
+    return offer_by_node
 
 
 def _labels(offer: Offer) -> dict[str, str]:
@@ -52,31 +52,31 @@ def _labels(offer: Offer) -> dict[str, str]:
     return labels
 
 
-def _is_of(node: Node, offer: Offer, group_label: str) -> bool:
+def _matches_offer(node: Node, offer: Offer, group_label: str) -> bool:
     if offer.copies:
         return node.name in offer.copies
-    has, wanted = node.metadata.labels, _labels(offer)
-    if offer.zone and has.get(ZONE) != offer.zone:
+    labels, template = node.metadata.labels, _labels(offer)
+    if offer.zone and labels.get(ZONE) != offer.zone:
         return False
     if group_label:
-        return has.get(group_label) == offer.group
-    if INSTANCE_TYPE in wanted:
-        capacity = {_CAPACITY_TYPE, NODE_POOL} & has.keys() & wanted.keys()
-        return all(has.get(key) == wanted[key] for key in (INSTANCE_TYPE, *capacity))
-    keys = wanted.keys() - {_HOST}
-    return bool(keys - _COMMON) and all(has.get(key) == wanted[key] for key in keys)
+        return labels.get(group_label) == offer.group
+    if INSTANCE_TYPE in template:
+        capacity = {_CAPACITY_TYPE, NODE_POOL} & labels.keys() & template.keys()
+        return all(labels.get(key) == template[key] for key in (INSTANCE_TYPE, *capacity))
+    keys = template.keys() - {_HOST}
+    return bool(keys - _COMMON) and all(labels.get(key) == template[key] for key in keys)
 
 
-def what_is_left(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogue:
+def remaining_offers(catalogue: Catalogue, owned: Mapping[str, int]) -> Catalogue:
     """Return the offers with their limits reduced by the existing nodes."""
-    here = {limits.name: 0 for limits in catalogue.limits}
+    existing = {limits.name: 0 for limits in catalogue.limits}
     for k in owned.values():
-        here[catalogue.offers[k].group] += 1
+        existing[catalogue.offers[k].group] += 1
     limits = tuple(
         replace(
             each,
-            least=max(each.least - here[each.name], 0),
-            most=None if each.most is None else max(each.most - here[each.name], 0),
+            least=max(each.least - existing[each.name], 0),
+            most=None if each.most is None else max(each.most - existing[each.name], 0),
         )
         for each in catalogue.limits
     )

@@ -82,14 +82,14 @@ class PurchaseRelaxation(AggregateRelaxation):
             offers = node_type.offers
             choices = [[k] for k in offers] if node_type.pod_limits[colocated].any() else [offers]
             for _ in range(used.get(node_type.node, 0) - sum(limits.minimum[k] for k in offers)):
-                larger = (limits.one_more(choice, counts) for choice in choices)
+                larger = (limits.with_one_node(choice, counts) for choice in choices)
                 counts = next((each for each in larger if each != counts), counts)
         return counts
 
 
 def _node_types(supply: Supply, max_nodes: Counts) -> list[_NodeType]:
     sample, types = supply.sample, dict["Hashable", _NodeType]()
-    capacity, pod_limits = capacity_tables(sample.problem)[0], sample.takes(sample.nodes)
+    capacity, pod_limits = capacity_tables(sample.problem)[0], sample.pod_limits(sample.nodes)
     for offer, (node, price) in enumerate(zip(sample.nodes.tolist(), supply.prices.tolist(), strict=True)):
         if max_nodes[offer] and pod_limits[:, offer].any():
             key = price, *capacity[:, node].tolist(), pod_limits[:, offer].tobytes()

@@ -18,7 +18,7 @@ from ...packing.exclusion import pod_limits
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Ints
-    from .trial import Counts, Market
+    from .trial import Counts, ProvisioningProblem
 
 
 @dataclass(frozen=True)
@@ -37,9 +37,9 @@ class Sample:
     nodes: Ints
     twins: Ints
     existing: Ints
-    here: Ints
+    usable: Ints
 
-    def takes(self, nodes: Ints) -> Ints:
+    def pod_limits(self, nodes: Ints) -> Ints:
         """Return how many pods of each class one of the nodes takes at most, (C, N)."""
         return pod_limits(self.problem)[:, nodes]
 
@@ -70,8 +70,8 @@ class Sample:
                 ceiling = group.constraint.max_skew + (0 if group.counts_from_zero else min(minima))
                 space = 0
                 for nodes in domains:
-                    most = ceiling if offered[nodes].any() else min(ceiling, reachable[nodes].sum())
-                    space += max(most - running[nodes].sum(), 0)
+                    limit = ceiling if offered[nodes].any() else min(ceiling, reachable[nodes].sum())
+                    space += max(limit - running[nodes].sum(), 0)
                 for cls in group.counted_carriers:
                     if not (cls.mask & ~group.eligible & (group.domain_of >= 0)).any():
                         pods[cls.index] = pods[cls.index][:space]
@@ -79,7 +79,7 @@ class Sample:
 
     def useful(self, counts: Counts) -> Counts:
         """Limit node counts so that each node can host a pod, or help one through its DaemonSet pods."""
-        pods = ((self.takes(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
+        pods = ((self.pod_limits(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
         return tuple(
             min(n, max(k, self._for_daemons(node)))
             for n, k, node in zip(counts, pods.tolist(), self.nodes.tolist(), strict=True)
@@ -95,27 +95,27 @@ class Sample:
         return max(bounds, default=0)
 
     def _for_daemon(self, daemon: int) -> int:
-        cluster, most = self.problem.cluster, 0
+        cluster, max_copies = self.problem.cluster, 0
         for cls in self.problem.classes:
             if any(matches_incoming(cluster, term, daemon) for term in required_affinity(cluster, cls.pod)):
-                most = max(most, 1)
+                max_copies = max(max_copies, 1)
             for constraint in hard_constraints(cluster, cls.pod):
                 if spread_matches(cluster, constraint, cls.pod, daemon):
-                    most = max(
-                        most,
+                    max_copies = max(
+                        max_copies,
                         sum(
                             spread_matches(cluster, constraint, cls.pod, j) for j in range(len(cluster.pods))
                         ),
                     )
-        return most
+        return max_copies
 
 
-def sample(market: Market) -> Sample:
+def sample(provisioning: ProvisioningProblem) -> Sample:
     """Sample two nodes of each offer."""
-    bought = market.stripped((2,) * len(market.catalogue.offers))
-    cluster = market.cluster_of(bought)
+    expanded = provisioning.stripped((2,) * len(provisioning.catalogue.offers))
+    cluster = provisioning.cluster_of(expanded)
     problem = build_problem(cluster)
-    pairs = np.array([cluster.node_index[n] for names in bought.nodes for n in names], dtype=np.int64)
+    pairs = np.array([cluster.node_index[n] for names in expanded.nodes for n in names], dtype=np.int64)
     others = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
     used = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for cls in problem.classes:

@@ -1,6 +1,6 @@
 """The cheapest purchase: the autoscaler's orders, and then its methods under the scheduler of any round.
 
-The incumbent is always a purchase whose round has been solved and replayed (`Market.trial`).
+The incumbent is always a purchase whose round has been solved and replayed (`ProvisioningProblem.evaluate`).
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from ..joint_search import JointModel
 from .estimate import EXPANDERS, Estimator
 from .master import PRICE
 from .methods import AggregateBounds, BestRound, NodeExchange, PricedPurchases
-from .order import Limits
+from .order import PurchaseLimits
 from .sample import sample
 from .state import PurchaseState
 from .supply import Supply
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ....solver.search.scheduler import Method
     from .estimate import Expander
     from .supply import Packing
-    from .trial import Market, Trial
+    from .trial import ProvisioningProblem, PurchaseEvaluation
 
 # An autoscaler order may take some seconds, or a share of the remaining time; else no other is compared.
 _QUICK_TRIAL: Final = 2.0
@@ -43,7 +43,7 @@ _MIN_GREEDY_SECONDS: Final = 1.0
 
 
 @dataclass
-class Found:
+class PurchaseResult:
     """The result of a search.
 
     Attributes
@@ -52,19 +52,21 @@ class Found:
         By tier, each given the best values above it; `price` is in millionths.
     heuristics : dict
         Each expander's order, with kube-scheduler's plan.
-    unsteered : Trial or None
+    unsteered : PurchaseEvaluation or None
         If kube-scheduler places fewer pods on the best purchase: one on which it places as many.
     """
 
-    best: Trial
+    best: PurchaseEvaluation
     bounds: dict[str, int] = field(default_factory=dict)
-    heuristics: dict[Expander, Trial] = field(default_factory=dict)
-    unsteered: Trial | None = None
+    heuristics: dict[Expander, PurchaseEvaluation] = field(default_factory=dict)
+    unsteered: PurchaseEvaluation | None = None
     methods: tuple[MethodStats, ...] = ()
     interrupted: bool = False
 
 
-def search(market: Market, budget: int | None, until: Deadline, begin: Callable[[str], None]) -> Found:
+def search(
+    provisioning: ProvisioningProblem, budget: int | None, deadline: Deadline, begin: Callable[[str], None]
+) -> PurchaseResult:
     """Find the best purchase.
 
     Parameters
@@ -79,21 +81,21 @@ def search(market: Market, budget: int | None, until: Deadline, begin: Callable[
     KubestowError
         If the groups' minimum sizes cost more, or cannot be bought.
     """
-    limits = Limits(market.catalogue, budget)
-    if not market.waiting or not market.catalogue.offers:
-        best = market.trial(limits.minimum, max(until.remaining, 1e-6))
-        names = [*map(tiers.scheduled, market.levels), PRICE, NODES]
+    limits = PurchaseLimits(provisioning.catalogue, budget)
+    if not provisioning.pending or not provisioning.catalogue.offers:
+        best = provisioning.evaluate(limits.minimum, max(deadline.remaining, 1e-6))
+        names = [*map(tiers.scheduled, provisioning.levels), PRICE, NODES]
         bounds = dict(zip(names, (*best.placed, best.price, sum(best.counts)), strict=True))
-        return Found(best, bounds if best.proven else {})
+        return PurchaseResult(best, bounds if best.proven else {})
     begin("one node of each group")
-    supply = Supply(market, sample(market), limits)
+    supply = Supply(provisioning, sample(provisioning), limits)
     pods = supply.sample.problem.cluster.pods
-    market.expect_only(pods[i].key for placeable in supply.sample.placeable for i in placeable)
-    orders, starts, trial_seconds = _autoscaler_orders(supply, until, begin)
-    reserve = trial_seconds / 2 + min(_GREEDY_ROUNDS * trial_seconds, _SHARE_OF_GREEDY * until.remaining)
+    provisioning.expect_only(pods[i].key for placeable in supply.sample.placeable for i in placeable)
+    orders, starts, trial_seconds = _autoscaler_orders(supply, deadline, begin)
+    reserve = trial_seconds / 2 + min(_GREEDY_ROUNDS * trial_seconds, _SHARE_OF_GREEDY * deadline.remaining)
     state = PurchaseState(
         supply.sample.problem,
-        replace(market.options, time_limit=max(until.remaining - reserve, 1e-6)),
+        replace(provisioning.options, time_limit=max(deadline.remaining - reserve, 1e-6)),
         DEFAULT,
         None,
         monotonic(),
@@ -107,19 +109,21 @@ def search(market: Market, budget: int | None, until: Deadline, begin: Callable[
         _improve(state, starts)
         if state.best.greedy_placed < state.best.placed and not state.interrupted:
             begin("a purchase for kube-scheduler")
-            deadline = max(until.reserving(trial_seconds / 2), Deadline.after(_MIN_GREEDY_SECONDS))
-            unsteered = UnsteeredSearch(supply, state.covering, state.best, deadline, trial_seconds).run()
+            greedy_deadline = max(deadline.reserving(trial_seconds / 2), Deadline.after(_MIN_GREEDY_SECONDS))
+            unsteered = UnsteeredSearch(
+                supply, state.covering, state.best, greedy_deadline, trial_seconds
+            ).run()
     except BaseException as error:
         if not is_interrupt(error):
             raise
         state.interrupted = True
     if unsteered is not None and unsteered.objective <= state.best.objective:
-        state.offer_trial(market.trials[unsteered.counts])
+        state.offer_trial(provisioning.evaluations[unsteered.counts])
         unsteered = None
     bounds = {name: state.bound(name) for name in state.names}
-    if highest := max(offer.price for offer in market.catalogue.offers):
+    if highest := max(offer.price for offer in provisioning.catalogue.offers):
         bounds[NODES] = max(bounds[NODES], -(-bounds[PRICE] // highest))
-    return Found(state.best, bounds, orders, unsteered, state.statistics(), state.interrupted)
+    return PurchaseResult(state.best, bounds, orders, unsteered, state.statistics(), state.interrupted)
 
 
 def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
@@ -134,19 +138,19 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
 
 
 def _autoscaler_orders(
-    supply: Supply, until: Deadline, begin: Callable[[str], None]
-) -> tuple[dict[Expander, Trial], list[Packing], float]:
+    supply: Supply, deadline: Deadline, begin: Callable[[str], None]
+) -> tuple[dict[Expander, PurchaseEvaluation], list[Packing], float]:
     """Return greedy's round after each order, the estimator's own packings, and the seconds of a round."""
     orders, packings, seconds = {}, [], 0.0
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
-        counts, placed = Estimator(supply.market, supply.sample, supply.limits).order(expander)
+        counts, placed = Estimator(supply.provisioning, supply.sample, supply.limits).order(expander)
         packings.append(supply.packing(counts, placed))
         ordered = monotonic()
-        orders[expander] = supply.market.trial(counts, 0)
+        orders[expander] = supply.provisioning.evaluate(counts, 0)
         seconds = max(seconds, monotonic() - ordered)
-        if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * until.remaining):
+        if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * deadline.remaining):
             break
     return orders, [min(packings, key=supply.costs)], seconds
 

@@ -18,7 +18,7 @@ from ...packing.priced_model import NODES, has_array_model
 from ..joint_search import BuyingState
 from .covering import Covering
 from .exchange import PurchaseSearch
-from .master import Master
+from .master import PurchaseMaster
 from .unhelped import accepting_offers
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Ints
     from ....framework.state.state import State
     from .supply import Packing, Supply
-    from .trial import Counts, Trial
+    from .trial import Counts, PurchaseEvaluation
 
 # The time until a candidate is evaluated, as a multiple of one evaluation. Each success multiplies it again.
 _TRIAL_INTERVAL: Final = 6
@@ -43,7 +43,7 @@ class PurchaseState(BuyingState):
     """
 
     supply: Supply
-    best: Trial
+    best: PurchaseEvaluation
     _evaluated: Packing | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
@@ -63,7 +63,7 @@ class PurchaseState(BuyingState):
 
     def trivial_bound(self, name: str) -> int:
         """Return the pods that some node takes, or zero cost."""
-        return dict(zip(self.supply.levels, self.supply.market.most, strict=True)).get(name, 0)
+        return dict(zip(self.supply.levels, self.supply.provisioning.max_placed, strict=True)).get(name, 0)
 
     @property
     def is_complete(self) -> bool:
@@ -80,19 +80,21 @@ class PurchaseState(BuyingState):
     def max_nodes(self) -> Counts:
         """How many nodes of each offer can be of use."""
         supply, pods = self.supply, len(self.problem.cluster.pods)
-        catalogue, most, least = supply.market.catalogue, [], []
+        catalogue, maxima, minima = supply.provisioning.catalogue, [], []
         groups = {item.name: item for item in catalogue.limits}
         for k, offer in enumerate(catalogue.offers):
             limits = [n for n in (offer.stock, groups[offer.group].most) if n is not None]
             limits += (item.most // item.weights[k] for item in catalogue.shared if k in item.weights)
-            most.append(min((pods, *limits)))
-            least.append(min((groups[offer.group].least, *limits)))
-        useful = tuple(map(max, supply.sample.useful(tuple(most)), least))
+            maxima.append(min((pods, *limits)))
+            minima.append(min((groups[offer.group].least, *limits)))
+        useful = tuple(map(max, supply.sample.useful(tuple(maxima)), minima))
         return self.nodes_within(supply.limits.budget, useful)
 
-    def nodes_within(self, price: int | None, most: Counts | None = None) -> Counts:
+    def nodes_within(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
         """Return how many nodes of each offer can be of use in a purchase of at most a price."""
-        pairs = zip(self.max_nodes if most is None else most, self.supply.prices.tolist(), strict=True)
+        pairs = zip(
+            self.max_nodes if max_nodes is None else max_nodes, self.supply.prices.tolist(), strict=True
+        )
         return tuple(n if price is None or not each else min(n, price // each) for n, each in pairs)
 
     def useful_nodes(self) -> Counts:
@@ -110,9 +112,9 @@ class PurchaseState(BuyingState):
     def _classes_by_node(self) -> Ints:
         return np.asarray(np.count_nonzero(pod_limits(self.problem), axis=0))
 
-    def master(self, max_nodes: Counts) -> Master:
+    def master(self, max_nodes: Counts) -> PurchaseMaster:
         """See `BuyingState`."""
-        return Master(self.supply.market, max_nodes, self.supply.limits.budget)
+        return PurchaseMaster(self.supply.provisioning, max_nodes, self.supply.limits.budget)
 
     # -- plans --
 
@@ -123,10 +125,12 @@ class PurchaseState(BuyingState):
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """See `BuyingState`."""
-        too_expensive = self.is_complete and self.supply.market.catalogue.price(counts) > self.best.price
+        too_expensive = (
+            self.is_complete and self.supply.provisioning.catalogue.price(counts) > self.best.price
+        )
         return not too_expensive and self.try_purchase(counts, None, seconds).proven
 
-    def offer_trial(self, trial: Trial) -> None:
+    def offer_trial(self, trial: PurchaseEvaluation) -> None:
         """Keep a purchase with its round, unless it is worse than the best."""
         self.interrupted |= trial.plan.stats.interrupted
         if trial.objective <= self.best.objective:
@@ -138,22 +142,24 @@ class PurchaseState(BuyingState):
 
     def try_purchase(
         self, counts: Counts, hint: Mapping[str, str] | None = None, seconds: float = 0
-    ) -> Trial:
+    ) -> PurchaseEvaluation:
         """Solve the round after a purchase, with some seconds for its search, and offer the result."""
         with uninterrupted():
-            trial = self.supply.market.trial(counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint)
+            trial = self.supply.provisioning.evaluate(
+                counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
+            )
         self.offer_trial(trial)
         return trial
 
-    def top_up(self, trial: Trial) -> None:
+    def top_up(self, trial: PurchaseEvaluation) -> None:
         """Buy nodes for the pods that a plan leaves pending, while the filters accept them on some offer."""
         supply = self.supply
-        while trial.placed != supply.market.most and not self.interrupted:
+        while trial.placed != supply.provisioning.max_placed and not self.interrupted:
             absent = supply.absent(supply.packing(trial.counts, trial.plan.placed()))
-            if not self.covering.more_nodes(trial.counts, absent):
+            if not self.covering.additional_nodes(trial.counts, absent):
                 return
-            allowed = accepting_offers(supply.market, supply.sample, trial)
-            if not (added := self.covering.more_nodes(trial.counts, absent, allowed)):
+            allowed = accepting_offers(supply.provisioning, supply.sample, trial)
+            if not (added := self.covering.additional_nodes(trial.counts, absent, allowed)):
                 return
             before = trial
             counts = supply.counts(np.append(supply.empty(trial.counts).offers, added))

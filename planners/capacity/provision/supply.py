@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools, Ints
     from ...packing.priced_model import Limit
-    from .order import Limits
+    from .order import PurchaseLimits
     from .sample import Sample
-    from .trial import Counts, Market
+    from .trial import Counts, ProvisioningProblem
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,15 +50,17 @@ class Supply:
     prices : int64[K]
     """
 
-    def __init__(self, market: Market, sample: Sample, limits: Limits) -> None:
-        self.market, self.sample, self.limits = market, sample, limits
+    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+        self.provisioning, self.sample, self.limits = provisioning, sample, limits
         problem = sample.problem
         self.existing = sample.existing
         self.pod_class = np.repeat(np.arange(len(problem.classes)), sample.sizes)
-        self.prices = np.array([offer.price for offer in market.catalogue.offers], dtype=np.int64)
-        self.levels = [tiers.scheduled(level) for level in market.levels]
+        self.prices = np.array([offer.price for offer in provisioning.catalogue.offers], dtype=np.int64)
+        self.levels = [tiers.scheduled(level) for level in provisioning.levels]
         self._keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
-        self._level = np.array([market.levels.index(c.priority) for c in problem.classes], dtype=np.int64)
+        self._level = np.array(
+            [provisioning.levels.index(c.priority) for c in problem.classes], dtype=np.int64
+        )
 
     def counts(self, offers: Ints) -> Counts:
         """Return the purchase of some new nodes."""
@@ -93,10 +95,10 @@ class Supply:
         self, packing: Packing, closing: Sequence[int] | Ints, opening: Sequence[int] | Ints
     ) -> Packing:
         """Remove some new nodes, by position, and add nodes of some offers. Pods of the former go out."""
-        kept = np.ones(len(self.existing) + len(packing.offers), dtype=np.bool_)
-        kept[len(self.existing) + np.array(closing, dtype=np.int64)] = False
-        nodes = np.append(np.where(kept, np.cumsum(kept) - 1, OUT), OUT)[packing.nodes]
-        offers = np.append(packing.offers[kept[len(self.existing) :]], np.array(opening, dtype=np.int64))
+        retained = np.ones(len(self.existing) + len(packing.offers), dtype=np.bool_)
+        retained[len(self.existing) + np.array(closing, dtype=np.int64)] = False
+        nodes = np.append(np.where(retained, np.cumsum(retained) - 1, OUT), OUT)[packing.nodes]
+        offers = np.append(packing.offers[retained[len(self.existing) :]], np.array(opening, dtype=np.int64))
         return Packing(offers, nodes, packing.cards * (nodes != OUT))
 
     def trimmed(self, packing: Packing) -> Packing:
@@ -127,33 +129,33 @@ class Supply:
 
     def _names(self, offers: Ints) -> list[str]:
         existing = self.sample.problem.cluster.node_names
-        new = [iter(names) for names in self.market.names(self.counts(offers))]
+        new = [iter(names) for names in self.provisioning.names(self.counts(offers))]
         return [*(existing[n] for n in self.existing.tolist()), *(next(new[k]) for k in offers.tolist())]
 
     # -- models --
 
     def fixed_model(self, offers: Ints) -> PricedModel:
         """Return the model of the round after a purchase."""
-        return self._model(self.levels, offers, bought=True, limits=())
+        return self._model(self.levels, offers, is_fixed=True, limits=())
 
-    def choice_model(self, most: Counts) -> PricedModel:
+    def choice_model(self, max_nodes: Counts) -> PricedModel:
         """Return the model of all purchases with at most so many nodes of each offer."""
         names = [*self.levels, tiers.PRICE, NODES]
-        return self._model(names, offers_of(most), bought=False, limits=list(self._limit_rows()))
+        return self._model(names, offers_of(max_nodes), is_fixed=False, limits=list(self._limit_rows()))
 
     def _model(
-        self, names: Sequence[str], offers: Ints, *, bought: bool, limits: Sequence[Limit]
+        self, names: Sequence[str], offers: Ints, *, is_fixed: bool, limits: Sequence[Limit]
     ) -> PricedModel:
         sample, nodes = self.sample, self.sample_nodes(offers)
         prices = np.zeros(sample.problem.cluster.n_nodes, dtype=np.int64)
         prices[sample.nodes] = self.prices
-        kept = (np.arange(len(nodes)) < len(self.existing)) | bought
+        kept = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
         twins = dict(zip(sample.nodes.tolist(), sample.twins.tolist(), strict=True))
         choice = NodeChoice(names=names, nodes=nodes, kept=kept, prices=prices, twins=twins, limits=limits)
         return PricedModel(sample.problem, choice)
 
     def _limit_rows(self) -> Iterator[Limit]:
-        catalogue, nodes = self.market.catalogue, self.sample.nodes.tolist()
+        catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
         for group in catalogue.limits:
             members = [nodes[k] for k in catalogue.of_group(group.name)]
             if group.most is not None:

@@ -22,15 +22,15 @@ from ....framework.runs.quota_causes import over_quota
 from ....models.kubernetes.node import HOSTNAME
 from ...packing.aggregate.dimensions import capacity_tables
 from ...packing.exclusion import conflicts
-from .order import Option, decreasing
+from .order import ExpansionOption, decreasing
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
     from ....framework.definitions.arrays import Ints
-    from .order import Limits, Placed
+    from .order import Placed, PurchaseLimits
     from .sample import Sample
-    from .trial import Counts, Market
+    from .trial import Counts, ProvisioningProblem
 
 Node = tuple[int, int]
 """A node of the sample, and which copy of it."""
@@ -48,11 +48,11 @@ class _Counter:
         return node if self.per_node else self.domains[node[0]]
 
 
-class Tally:
-    """Fills nodes for one order; each call of `settle` continues from the previous one."""
+class FirstFitPacker:
+    """Fills nodes for one order; each call of `place_on_nodes` continues from the previous one."""
 
-    def __init__(self, market: Market, sample: Sample, limits: Limits) -> None:
-        self._market, self._sample, self._limits = market, sample, limits
+    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+        self._provisioning, self._sample, self._limits = provisioning, sample, limits
         problem, cluster = sample.problem, sample.problem.cluster
         self._capacity, self._demand = capacity_tables(problem)
         self._allowed = np.array([cls.mask for cls in problem.classes])
@@ -114,16 +114,16 @@ class Tally:
                     self._counted[other.index] += counters
                 self._affinities[cls.index] = counters, cls in matched.classes
 
-    def settle(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
+    def place_on_nodes(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
         """Place pods on the first node by name that takes them; return all placements, and the other pods."""
         cluster = self._sample.problem.cluster
         named = {cluster.node_names[n]: (n, 0) for n in self._existing.tolist()}
-        for n, new in zip(self._sample.nodes.tolist(), self._market.names(counts), strict=True):
+        for n, new in zip(self._sample.nodes.tolist(), self._provisioning.names(counts), strict=True):
             named.update((name, (n, copy)) for copy, name in enumerate(new))
         nodes = [named[name] for name in sorted(named)]
         position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
         rows = [self._free[node] if node in self._free else self._add(node) for node in nodes]
-        free, found = np.array(rows).reshape(len(nodes), len(self._capacity)), dict(placed)
+        free, placements = np.array(rows).reshape(len(nodes), len(self._capacity)), dict(placed)
         self._free, allowed = dict(zip(nodes, free, strict=True)), self._allowed[:, [n for n, _ in nodes]]
         for i in self._pending:
             if (k := position.get(placed.get(cluster.pods[i].key))) is not None:
@@ -134,41 +134,41 @@ class Tally:
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
                     break
                 self._put(c, nodes[k], free[k])
-                found[cluster.pods[i].key] = nodes[k]
-        self._pending = [i for i in self._pending if cluster.pods[i].key not in found]
-        return found, [cluster.pods[i].key for i in self._pending]
+                placements[cluster.pods[i].key] = nodes[k]
+        self._pending = [i for i in self._pending if cluster.pods[i].key not in placements]
+        return placements, [cluster.pods[i].key for i in self._pending]
 
-    def tried(self, offer: int, counts: Counts, placed: Placed) -> Option | None:
+    def expansion_option(self, offer: int, counts: Counts, placed: Placed) -> ExpansionOption | None:
         """Fill new nodes of an offer as long as each takes a pod."""
         problem, n = self._sample.problem, int(self._sample.nodes[offer])
         saved, self._counts = self._counts, {counter: dict(each) for counter, each in self._counts.items()}
-        rest = [i for i in self._pending if self._allowed[self._class_of[i], n]]
-        now, taken = counts, dict[int, Node]()
-        while rest and (more := self._limits.one_more([offer], now)) != now:
-            free, before = self._add(node := (n, now[offer])), len(taken)
+        pending = [i for i in self._pending if self._allowed[self._class_of[i], n]]
+        purchase, placements = counts, dict[int, Node]()
+        while pending and (larger := self._limits.with_one_node([offer], purchase)) != purchase:
+            free, before = self._add(node := (n, purchase[offer])), len(placements)
             fits = np.all(self._demand <= free, axis=1)
-            for c, run in self._runs(rest, more):
+            for c, run in self._runs(pending, larger):
                 while fits[c] and self._admits(c, node) and (i := next(run, None)) is not None:
                     self._put(c, node, free)
-                    taken[i], fits = node, np.all(self._demand <= free, axis=1)
-            if len(taken) == before:
+                    placements[i], fits = node, np.all(self._demand <= free, axis=1)
+            if len(placements) == before:
                 break
-            now, rest = more, [i for i in rest if i not in taken]
+            purchase, pending = larger, [i for i in pending if i not in placements]
         self._counts = saved
-        if not (new := now[offer] - counts[offer]):
+        if not (new := purchase[offer] - counts[offer]):
             return None
-        used = new * problem.state.requested[:2, n] + problem.cluster.usage[list(taken), :2].sum(axis=0)
+        used = new * problem.state.requested[:2, n] + problem.cluster.usage[list(placements), :2].sum(axis=0)
         waste = sum(
             1 - a / b for a, b in zip(used, new * problem.cluster.allocatable[:2, n], strict=True) if b
         )
-        return Option(
-            offer, now, new, {problem.cluster.pods[i].key: node for i, node in taken.items()}, waste
+        return ExpansionOption(
+            offer, purchase, new, {problem.cluster.pods[i].key: node for i, node in placements.items()}, waste
         )
 
     def node_names(self, counts: Counts, placed: Placed) -> dict[str, str]:
         """Return the name of each placed pod's node."""
         existing = self._sample.problem.cluster.node_names
-        new = dict(zip(self._sample.nodes.tolist(), self._market.names(counts), strict=True))
+        new = dict(zip(self._sample.nodes.tolist(), self._provisioning.names(counts), strict=True))
         return {pod: new[n][copy] if n in new else existing[n] for pod, (n, copy) in placed.items()}
 
     def _add(self, node: Node) -> Ints:

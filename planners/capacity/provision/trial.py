@@ -46,7 +46,7 @@ Objective = tuple[Counts, int, int]
 
 
 @dataclass(frozen=True)
-class Trial:
+class PurchaseEvaluation:
     """A purchase and the round after it.
 
     Attributes
@@ -68,7 +68,7 @@ class Trial:
     greedy_placed: Counts
 
     @property
-    def unsteered(self) -> Trial:
+    def unsteered(self) -> PurchaseEvaluation:
         """The same purchase, with kube-scheduler's plan."""
         return replace(self, plan=self.greedy, placed=self.greedy_placed, proven=False)
 
@@ -84,7 +84,7 @@ def objective(placed: Iterable[int], price: int, nodes: int) -> Objective:
 
 
 @dataclass(frozen=True)
-class Bought:
+class ExpandedCluster:
     """A cluster with more nodes.
 
     Attributes
@@ -102,7 +102,7 @@ class Bought:
     daemons: tuple[str, ...]
 
 
-class Market:
+class ProvisioningProblem:
     """A round and the offers available to it.
 
     Parameters
@@ -123,7 +123,7 @@ class Market:
         options: SolveOptions,
         change: Change,
         progress: ProgressCallback | None = None,
-        watch: ProgressListener = unwatched,
+        listener: ProgressListener = unwatched,
         *,
         probes: int = 2,
     ) -> None:
@@ -131,11 +131,11 @@ class Market:
         self._change = change
         self.options = replace(options, limits=replace(options.limits, evictions=0))
         self.snapshot = replace(snapshot, limits=self.options.limits)
-        self.trials: dict[Counts, Trial] = {}
-        self._bought: dict[Counts, Bought] = {}
+        self.evaluations: dict[Counts, PurchaseEvaluation] = {}
+        self._expanded: dict[Counts, ExpandedCluster] = {}
         self._last: Cluster | None = None
         self._progress = progress
-        self._watch = watch
+        self._listener = listener
         self.too_small = self._too_small(probes)
         if self.too_small:
             offers = (replace(o, stock=0) if o.name in self.too_small else o for o in catalogue.offers)
@@ -149,89 +149,96 @@ class Market:
             is_daemon(p) or is_mirror(p) for p in self.snapshot.pods
         ):
             return {}
-        bought = self.bought((probes,) * len(self.catalogue.offers))
-        pairs = zip(self.catalogue.offers, bought.nodes, strict=True)
+        expanded = self.expanded((probes,) * len(self.catalogue.offers))
+        pairs = zip(self.catalogue.offers, expanded.nodes, strict=True)
         offer_of = {name: offer.name for offer, names in pairs for name in names}
         return {
             offer_of[
                 node_meant(pod)
             ]: f"too small for {' '.join(owner_key(pod)) if is_daemon(pod) else 'its static pods'}"
-            for pod in bought.snapshot.pods[len(self.snapshot.pods) :]
+            for pod in expanded.snapshot.pods[len(self.snapshot.pods) :]
             if not pod.spec.node_name
         }
 
     @cached_property
-    def waiting(self) -> dict[str, int]:
+    def pending(self) -> dict[str, int]:
         """The pending pods, with their priorities."""
-        cluster = self.cluster_of(self.bought(()))
+        cluster = self.cluster_of(self.expanded(()))
         return {cluster.pods[i].key: cluster.pods[i].priority for i in cluster.pending}
 
     @cached_property
     def levels(self) -> tuple[int, ...]:
         """The priorities of pending pods, highest first."""
-        return tuple(sorted({*self.waiting.values()}, reverse=True))
+        return tuple(sorted({*self.pending.values()}, reverse=True))
 
     @cached_property
-    def most(self) -> Counts:
+    def max_placed(self) -> Counts:
         """An upper bound on the placed pods of each level."""
-        return self._by_level(self.waiting)
+        return self._by_level(self.pending)
 
     def expect_only(self, pods: Iterable[str]) -> None:
-        """Lower `most` to these pods, because no node and no offer can take the others."""
-        self.most = self._by_level(pods)
+        """Lower `max_placed` to these pods, because no node and no offer can take the others."""
+        self.max_placed = self._by_level(pods)
 
     def _by_level(self, pods: Iterable[str]) -> Counts:
-        found = Counter(self.waiting[pod] for pod in pods if pod in self.waiting)
-        return tuple(found[level] for level in self.levels)
+        counts = Counter(self.pending[pod] for pod in pods if pod in self.pending)
+        return tuple(counts[level] for level in self.levels)
 
-    def bought(self, counts: Counts) -> Bought:
+    def expanded(self, counts: Counts) -> ExpandedCluster:
         """Return the cluster with a purchase."""
         if not any(counts):
-            return Bought(self.snapshot, ((),) * len(counts), ())
-        if counts not in self._bought:
+            return ExpandedCluster(self.snapshot, ((),) * len(counts), ())
+        if counts not in self._expanded:
             changed = self._change(self.snapshot, self.catalogue.change_set(counts))
             snapshot, daemons = settled(self.snapshot, changed)
-            self._bought[counts] = Bought(snapshot, _by_offer(changed, counts), daemons)
-        return self._bought[counts]
+            self._expanded[counts] = ExpandedCluster(snapshot, _by_offer(changed, counts), daemons)
+        return self._expanded[counts]
 
-    def cluster_of(self, bought: Bought) -> Cluster:
+    def cluster_of(self, expanded: ExpandedCluster) -> Cluster:
         """Index a cluster, reusing the pod data of the previous one."""
-        self._last = build_cluster(bought.snapshot, self._watch, like=self._last)
+        self._last = build_cluster(expanded.snapshot, self._listener, like=self._last)
         return self._last
 
     def names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
         """Return the names of the new nodes of each offer alone."""
         return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
 
-    def stripped(self, counts: Counts) -> Bought:
+    def stripped(self, counts: Counts) -> ExpandedCluster:
         """Return the cluster with a purchase, omitting DaemonSet pods that do not fit on the new nodes.
 
         They would need evictions, so no plan of these rounds places them.
         """
-        found = self.bought(counts)
-        waiting = {pod for pod in found.daemons}
-        pods = tuple(pod for pod in found.snapshot.pods if pod.spec.node_name or pod.key not in waiting)
-        return replace(found, snapshot=replace(found.snapshot, pods=pods))
+        expanded = self.expanded(counts)
+        daemons = {pod for pod in expanded.daemons}
+        pods = tuple(pod for pod in expanded.snapshot.pods if pod.spec.node_name or pod.key not in daemons)
+        return replace(expanded, snapshot=replace(expanded.snapshot, pods=pods))
 
-    def trial(self, counts: Counts, seconds: float, hint: Mapping[str, str] | None = None) -> Trial:
+    def evaluate(
+        self, counts: Counts, seconds: float, hint: Mapping[str, str] | None = None
+    ) -> PurchaseEvaluation:
         """Solve the round after a purchase, starting from the nodes that `hint` gives to pods.
 
         Without time the plan is kube-scheduler's. A purchase with a proven plan is not solved again.
         """
-        before = self.trials.get(counts)
-        if before is not None and (before.proven or seconds <= 0):
-            return before
-        options, bought = replace(self.options, time_limit=max(seconds, 1e-6)), self.bought(counts)
+        previous = self.evaluations.get(counts)
+        if previous is not None and (previous.proven or seconds <= 0):
+            return previous
+        options, expanded = replace(self.options, time_limit=max(seconds, 1e-6)), self.expanded(counts)
         if seconds <= 0:
             plan = greedy = solve_greedy_round(
-                bought.snapshot, options.prefer, watch=self._watch, like=self._last
+                expanded.snapshot, options.prefer, watch=self._listener, like=self._last
             ).plan
         else:
-            known = None if hint is None else _admissible_part(self.cluster_of(bought), hint)
+            warm_start = None if hint is None else _admissible_part(self.cluster_of(expanded), hint)
             plan, greedy = solve_both(
-                bought.snapshot, options, self._progress, watch=self._watch, known=known, like=self._last
+                expanded.snapshot,
+                options,
+                self._progress,
+                watch=self._listener,
+                known=warm_start,
+                like=self._last,
             )
-        found = Trial(
+        evaluation = PurchaseEvaluation(
             counts=counts,
             price=self.catalogue.price(counts),
             placed=self._by_level(plan.placed()),
@@ -240,8 +247,8 @@ class Market:
             greedy=greedy,
             greedy_placed=self._by_level(greedy.placed()),
         )
-        self.trials[counts] = min(found, before or found, key=lambda trial: trial.objective)
-        return self.trials[counts]
+        self.evaluations[counts] = min(evaluation, previous or evaluation, key=lambda trial: trial.objective)
+        return self.evaluations[counts]
 
     def _proven(self, plan: Plan) -> bool:
         placed = {tiers.scheduled(level) for level in self.levels}
@@ -251,13 +258,13 @@ class Market:
 
 def _admissible_part(cluster: Cluster, nodes: Mapping[str, str]) -> Outcome:
     """Bind pods to the given nodes as far as the filters and their groups allow."""
-    tried = attempt(
+    attempted = attempt(
         cluster, [Bind(cluster.pod_index[pod], cluster.node_index[n]) for pod, n in nodes.items()]
     )
-    if (outcome := tried.outcome()) is not None:
+    if (outcome := attempted.outcome()) is not None:
         return outcome
     problem = build_problem(cluster)
-    return complete(problem, salvage(problem, tried.moves, {}), {}).outcome
+    return complete(problem, salvage(problem, attempted.moves, {}), {}).outcome
 
 
 def _by_offer(changed: Changed, counts: Counts) -> tuple[tuple[str, ...], ...]:

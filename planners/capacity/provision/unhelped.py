@@ -19,44 +19,52 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools
     from .sample import Sample
-    from .trial import Counts, Market, Trial
+    from .trial import Counts, ProvisioningProblem, PurchaseEvaluation
 
 
-def offer_refusals(market: Market, best: Trial, max_price: int | None) -> Iterator[OfferRefusal]:
-    """Say for each class of pending pods why one more node of each offer does not help."""
-    offers = market.catalogue.offers
-    limits = [_limit(market, best.counts, k, max_price) for k in range(len(offers))]
-    for keys, rejections, quota in _rejections(market, best):
+def offer_rejections(
+    provisioning: ProvisioningProblem, best: PurchaseEvaluation, max_price: int | None
+) -> Iterator[OfferRefusal]:
+    """Explain for each class of pending pods why one more node of each offer does not help."""
+    offers = provisioning.catalogue.offers
+    limits = [_limit(provisioning, best.counts, k, max_price) for k in range(len(offers))]
+    for keys, rejections, quota in _rejections(provisioning, best):
         by_reason: dict[str, list[str]] = defaultdict(list)
         for offer, rejection, limit in zip(offers, rejections, limits, strict=True):
-            by_reason[market.too_small.get(offer.name) or rejection or quota or limit].append(offer.name)
+            by_reason[provisioning.too_small.get(offer.name) or rejection or quota or limit].append(
+                offer.name
+            )
         yield from (
-            OfferRefusal(pods=keys, offers=tuple(names), reason=why) for why, names in by_reason.items()
+            OfferRefusal(pods=keys, offers=tuple(names), reason=reason) for reason, names in by_reason.items()
         )
 
 
-def accepting_offers(market: Market, sample: Sample, trial: Trial) -> Bools:
+def accepting_offers(provisioning: ProvisioningProblem, sample: Sample, trial: PurchaseEvaluation) -> Bools:
     """Return the offers whose next node accepts a pending pod of each of the sample's classes; (C, K)."""
     cluster, classes = sample.problem.cluster, sample.problem.classes
     class_of = {cluster.pods[i].key: cls.index for cls in classes for i in cls.pods}
     accepted = np.zeros((len(classes), len(sample.nodes)), dtype=np.bool_)
-    for keys, rejections, _ in _rejections(market, trial):
+    for keys, rejections, _ in _rejections(provisioning, trial):
         accepted[[class_of[key] for key in keys if key in class_of]] |= [not text for text in rejections]
     return accepted
 
 
-def _rejections(market: Market, trial: Trial) -> Iterator[tuple[tuple[str, ...], list[str], str]]:
+def _rejections(
+    provisioning: ProvisioningProblem, trial: PurchaseEvaluation
+) -> Iterator[tuple[tuple[str, ...], list[str], str]]:
     """Yield each pending class, the filters' verdict on a new node of every offer, and its gang's quota."""
     placed = trial.plan.placed()
-    if market.waiting.keys() <= placed.keys():
+    if provisioning.pending.keys() <= placed.keys():
         return
-    bought = market.stripped(tuple(n + 1 for n in trial.counts))
+    expanded = provisioning.stripped(tuple(n + 1 for n in trial.counts))
     pods = (
         with_spec(pod, node_name=placed[pod.key]) if pod.key in placed else pod
-        for pod in bought.snapshot.pods
+        for pod in expanded.snapshot.pods
     )
-    cluster = market.cluster_of(replace(bought, snapshot=replace(bought.snapshot, pods=tuple(pods))))
-    state, nodes = State.initial(cluster), [cluster.node_index[names[-1]] for names in bought.nodes]
+    cluster = provisioning.cluster_of(
+        replace(expanded, snapshot=replace(expanded.snapshot, pods=tuple(pods)))
+    )
+    state, nodes = State.initial(cluster), [cluster.node_index[names[-1]] for names in expanded.nodes]
     classes: dict[int, list[int]] = defaultdict(list)
     for i in cluster.pending:
         classes[cluster.pods[i].cls].append(i)
@@ -67,12 +75,12 @@ def _rejections(market: Market, trial: Trial) -> Iterator[tuple[tuple[str, ...],
         yield keys, [", ".join(each.reasons) for each in statuses], quota
 
 
-def _limit(market: Market, counts: Counts, k: int, max_price: int | None) -> str:
-    catalogue, offer = market.catalogue, market.catalogue.offers[k]
+def _limit(provisioning: ProvisioningProblem, counts: Counts, k: int, max_price: int | None) -> str:
+    catalogue, offer = provisioning.catalogue, provisioning.catalogue.offers[k]
     if offer.stock is not None and counts[k] >= offer.stock:
         return "out of stock"
-    most = next(item.most for item in catalogue.limits if item.name == offer.group)
-    if most is not None and sum(counts[j] for j in catalogue.of_group(offer.group)) >= most:
+    max_nodes = next(item.most for item in catalogue.limits if item.name == offer.group)
+    if max_nodes is not None and sum(counts[j] for j in catalogue.of_group(offer.group)) >= max_nodes:
         return "the node group is at its max"
     for shared in catalogue.shared:
         if shared.weights.get(k, 0) > shared.left(counts):

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from .covering import Covering
     from .supply import Supply
-    from .trial import Counts, Trial
+    from .trial import Counts, PurchaseEvaluation
 
 # Purchases that are tried at most, and the number below which the steps are larger.
 _MAX_TRIALS: Final = 60
@@ -32,24 +32,26 @@ class UnsteeredSearch:
     """
 
     def __init__(
-        self, supply: Supply, covering: Covering, best: Trial, deadline: Deadline, seconds: float
+        self, supply: Supply, covering: Covering, best: PurchaseEvaluation, deadline: Deadline, seconds: float
     ) -> None:
         self._supply, self._covering, self._best, self._deadline = supply, covering, best, deadline
         self._seconds, self._trials = seconds, 0
 
-    def run(self) -> Trial | None:
+    def run(self) -> PurchaseEvaluation | None:
         """Return the purchase with greedy's plan, or None if no purchase that was tried suffices."""
         self._add_nodes()
         return None if (cheapest := self._cheapest()) is None else self._remove_nodes(cheapest)
 
-    def _greedy(self, counts: Counts) -> Trial:
-        start, trial = monotonic(), self._supply.market.trial(counts, 0)
+    def _greedy(self, counts: Counts) -> PurchaseEvaluation:
+        start, trial = monotonic(), self._supply.provisioning.evaluate(counts, 0)
         self._seconds, self._trials = max(self._seconds, monotonic() - start), self._trials + 1
         return trial.unsteered
 
-    def _cheapest(self) -> Trial | None:
-        enough = (t for t in self._supply.market.trials.values() if t.greedy_placed >= self._best.placed)
-        return min((t.unsteered for t in enough), key=lambda t: t.objective[1:], default=None)
+    def _cheapest(self) -> PurchaseEvaluation | None:
+        sufficient = (
+            t for t in self._supply.provisioning.evaluations.values() if t.greedy_placed >= self._best.placed
+        )
+        return min((t.unsteered for t in sufficient), key=lambda t: t.objective[1:], default=None)
 
     def _has_time(self) -> bool:
         return self._trials < _MAX_TRIALS and self._deadline.remaining > self._seconds
@@ -57,7 +59,7 @@ class UnsteeredSearch:
     def _add_nodes(self) -> None:
         """Greedy gives new nodes to other pods too, so each step buys for more pods than the last."""
         supply, trial, idle, factor = self._supply, self._best.unsteered, 0, 1
-        allowed = np.ones(self._covering.takes.shape, dtype=np.bool_)
+        allowed = np.ones(self._covering.pod_limits.shape, dtype=np.bool_)
         while idle < _PATIENCE and self._has_time():
             if (cheapest := self._cheapest()) is not None and cheapest.price <= trial.price:
                 return
@@ -65,14 +67,14 @@ class UnsteeredSearch:
             hurried = self._deadline.remaining < _MANY_TRIALS * self._seconds
             factor *= 4 if hurried else 2
             pods = absent * min(factor, 1 + len(supply.pod_class) // max(absent.sum(), 1))
-            added = self._covering.more_nodes(trial.counts, pods, allowed)
-            if not (added := added or self._covering.more_nodes(trial.counts, pods)):
+            added = self._covering.additional_nodes(trial.counts, pods, allowed)
+            if not (added := added or self._covering.additional_nodes(trial.counts, pods)):
                 return
             before, trial = trial, self._greedy(supply.counts(np.append(offers_of(trial.counts), added)))
             idle = 0 if trial.placed > before.placed else idle + 1
             allowed[:, added] = not idle
 
-    def _remove_nodes(self, cheapest: Trial) -> Trial:
+    def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
         """Bisect the number of nodes of each offer, where that can save most first."""
         supply, best = self._supply, self._best
         steps = np.maximum((np.array(cheapest.counts) - best.counts + 1) // 2, 1)
@@ -83,7 +85,9 @@ class UnsteeredSearch:
                 break
             k = int(savings.argmax())
             counts = (*cheapest.counts[:k], cheapest.counts[k] - int(steps[k]), *cheapest.counts[k + 1 :])
-            possible = supply.limits.permit(counts) and supply.market.catalogue.price(counts) >= best.price
+            possible = (
+                supply.limits.permit(counts) and supply.provisioning.catalogue.price(counts) >= best.price
+            )
             if possible and (trial := self._greedy(counts)).placed >= best.placed:
                 cheapest = trial
             else:

@@ -19,9 +19,9 @@ from ..moves.assumptions import of_moves
 from .decoding import in_batches, outcome_of
 from .document import rebalancing, tiers_of
 from .front import front
-from .making_room import room_made
+from .making_room import admit_greedily
 from .operator_conditions import operator_conditions
-from .round import MoveRound, MoveWishes, move_round
+from .round import MoveRequest, MoveRound, move_round
 from .search import MoveSearch
 from .soft_constraints import with_soft_constraints
 from .starts import one_at_a_time
@@ -37,12 +37,12 @@ if TYPE_CHECKING:
 
 # Shares of the time: for building and replaying the plan, for the frontier, and for a heuristic starting
 # plan.
-_WORDS_SHARE: Final = 0.1
+_DOCUMENT_SHARE: Final = 0.1
 _FRONT_SHARE: Final = 0.5
 _START_SHARE: Final = 0.2
 
 #: The name of each goal's baseline.
-RULES: Final = {
+BASELINES: Final = {
     "admit": "kube-scheduler without moves",
     "free-nodes": "one node at a time",
     "cheapest": "one node at a time",
@@ -54,7 +54,7 @@ RULES: Final = {
 
 def rebalance(
     snapshot: Snapshot,
-    wishes: MoveWishes,
+    request: MoveRequest,
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
     *,
@@ -87,24 +87,26 @@ def rebalance(
     """
     start = monotonic()
     options = options or SolveOptions()
-    if options.prefer == wishes.goal:
+    if options.prefer == request.goal:
         options = replace(options, prefer="none")
-    round_ = move_round(snapshot, wishes, watch)
+    round_ = move_round(snapshot, request, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
-    rule = _rule(round_, problem, watch)
+    baseline = _baseline(round_, problem, watch)
     # For polishing, replaying and the caller's execution check, which scale like the work so far.
     setup = monotonic() - start
-    reserve = min(max(_WORDS_SHARE * options.time_limit, 3.5 * setup), options.time_limit / 3)
+    reserve = min(max(_DOCUMENT_SHARE * options.time_limit, 3.5 * setup), options.time_limit / 3)
     limit = options.time_limit - reserve
-    polished = options.time_limit - max(2 * reserve / 3, 2 * setup)
-    whole = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
+    polish_limit = options.time_limit - max(2 * reserve / 3, 2 * setup)
+    search_options = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
-    search = MoveSearch(problem, whole, progress, watch, start)
-    search.state.offer(rule)  # however early an interrupt comes, the answer is no worse
+    search = MoveSearch(problem, search_options, progress, watch, start)
+    search.state.offer(baseline)  # however early an interrupt comes, the answer is no worse
     try:
-        until = Deadline(start + _START_SHARE * whole.time_limit)
+        deadline = Deadline(start + _START_SHARE * search_options.time_limit)
         search.run(
-            [outcome_of(problem, room_made(problem, rule.moves, until))[0]] if wishes.goal == "admit" else []
+            [outcome_of(problem, admit_greedily(problem, baseline.moves, deadline))[0]]
+            if request.goal == "admit"
+            else []
         )
     except BaseException as error:
         if not is_interrupt(error):
@@ -117,23 +119,25 @@ def rebalance(
     points: tuple[FrontPoint, ...] | None = None
     if frontier:
         points = (
-            () if interrupted else front(problem, search, [rule], options, Deadline(start + limit), watch)
+            () if interrupted else front(problem, search, [baseline], options, Deadline(start + limit), watch)
         )
 
-    def words() -> Rebalance:
-        until = Deadline(start if interrupted else start + polished)
-        plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, until)
+    def build_answer() -> Rebalance:
+        deadline = Deadline(start if interrupted else start + polish_limit)
+        plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, deadline)
         return Rebalance(
             instance=snapshot.name,
-            goal=wishes.goal,
-            max_moves=wishes.most,
+            goal=request.goal,
+            max_moves=request.most,
             price_unit=round_.price_unit,
             movable=len(round_.mobility.successors),
             unmovable=tuple(_unmovable(round_)),
             optimal=rebalancing(round_, plan, tiers_of(value, bounds), watch),
-            protected=tuple(Protected(node=node, reason=why) for node, why in round_.protected.items()),
-            rule=RULES[wishes.goal],
-            heuristic=rebalancing(round_, rule, tiers_of(_valued(problem, rule, options)), watch),
+            protected=tuple(Protected(node=node, reason=reason) for node, reason in round_.protected.items()),
+            rule=BASELINES[request.goal],
+            heuristic=rebalancing(
+                round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
+            ),
             front=points,
             assumptions=tuple(of_moves(snapshot, round_.moving, admit=round_.mobility.admits)),
             stats=Stats(
@@ -146,32 +150,42 @@ def rebalance(
         )
 
     def solve(other: Snapshot, limits: SolveOptions) -> tuple[Tier, ...]:
-        return rebalance(other, wishes, limits).optimal.tiers
+        return rebalance(other, request, limits).optimal.tiers
 
-    found, again = run_to_the_end(words)
+    answer, interrupted_again = run_to_the_end(build_answer)
     conditions = operator_conditions(
-        snapshot, round_, found.optimal.tiers, None if interrupted or again else solve, options, start
+        snapshot,
+        round_,
+        answer.optimal.tiers,
+        None if interrupted or interrupted_again else solve,
+        options,
+        start,
     )
     seconds = round(waited + monotonic() - start, 3)
-    stats = found.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interrupted or again})
-    return found.model_copy(update={"stats": stats, "conditions": conditions})
+    stats = answer.stats.model_copy(
+        update={"wall_seconds": seconds, "interrupted": interrupted or interrupted_again}
+    )
+    return answer.model_copy(update={"stats": stats, "conditions": conditions})
 
 
-def _rule(round_: MoveRound, problem: Problem, watch: ProgressListener) -> Outcome:
+def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -> Outcome:
     """Return the baseline heuristic's plan."""
     goal = round_.mobility.goal
     if goal == "admit":
-        greedy, _ = greedy_outcome(round_.plain, watch=watch)
+        greedy, _ = greedy_outcome(round_.plain, watch=listener)
         return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
-    if RULES[goal] == RULES["free-nodes"]:
+    if BASELINES[goal] == BASELINES["free-nodes"]:
         plan, _ = outcome_of(problem, one_at_a_time(problem))
         options = SolveOptions()
-        better = _valued(problem, plan, options).costs < _valued(problem, Outcome(), options).costs
+        better = (
+            _objective_value(problem, plan, options).costs
+            < _objective_value(problem, Outcome(), options).costs
+        )
         return plan if better else Outcome()
     return Outcome()
 
 
-def _valued(problem: Problem, outcome: Outcome, options: SolveOptions) -> ObjectiveVector:
+def _objective_value(problem: Problem, outcome: Outcome, options: SolveOptions) -> ObjectiveVector:
     assert problem.mobility is not None
     end = outcome_of(problem, outcome.moves)[1]
     return value_of(problem.cluster, problem.mobility, outcome, end, options.prefer)
@@ -179,6 +193,6 @@ def _valued(problem: Problem, outcome: Outcome, options: SolveOptions) -> Object
 
 def _unmovable(round_: MoveRound) -> Iterator[Unmovable]:
     pods, names = round_.cluster.pods, round_.cluster.node_names
-    for i, reason in sorted(round_.staying.items()):
+    for i, reason in sorted(round_.unmovable.items()):
         info = pods[i]
         yield Unmovable(pod=info.key, node=names[info.initial_node], reason=reason)

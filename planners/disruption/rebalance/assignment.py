@@ -27,7 +27,7 @@ class Relocations:
         (class, node) -> the number of pods to bind, both replacements and pending pods.
     """
 
-    leaving: tuple[int, ...]
+    victims: tuple[int, ...]
     counts: Mapping[tuple[int, int], int]
 
 
@@ -40,31 +40,31 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
         Whether to keep a pod if one of its class would be bound to its node; the final state is the same.
     """
     counts = Counter(solution.counts)
-    leaving = Counter(solution.leaving)
+    evictions = Counter(solution.leaving)
     for index, victims in movable_by_class(problem).items() if cancel else ():
         for v in victims:
-            both = min(leaving[v.index], counts[index, v.node])
-            leaving[v.index] -= both
+            both = min(evictions[v.index], counts[index, v.node])
+            evictions[v.index] -= both
             counts[index, v.node] -= both
-    gone = sorted(pod for v in problem.victims for pod in v.pods[: leaving[v.index]])
-    return Relocations(tuple(gone), {key: number for key, number in sorted(counts.items()) if number})
+    evicted = sorted(pod for v in problem.victims for pod in v.pods[: evictions[v.index]])
+    return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
 
 
 def balanced(
-    problem: Problem, leaving: Collection[int], counts: Mapping[tuple[int, int], int]
+    problem: Problem, candidates: Collection[int], counts: Mapping[tuple[int, int], int]
 ) -> Relocations | None:
     """Drop needless moves and surplus pods from a placement; None if a replacement has no node."""
-    gone, places, evicted = set(leaving), Counter(counts), list[int]()
+    evictable, places, evicted = set(candidates), Counter(counts), list[int]()
     by_class: dict[int, list[tuple[int, int]]] = defaultdict(list)
     for place in sorted(places):
         by_class[place[0]].append(place)
     for index, victims in movable_by_class(problem).items():
         before = len(evicted)
         for v in victims:
-            pods = [pod for pod in v.pods if pod in gone]
-            staying = min(len(pods), places[index, v.node])
-            places[index, v.node] -= staying
-            evicted += pods[staying:]
+            pods = [pod for pod in v.pods if pod in evictable]
+            cancelled = min(len(pods), places[index, v.node])
+            places[index, v.node] -= cancelled
+            evicted += pods[cancelled:]
         surplus = sum(places[place] for place in by_class[index]) - (len(evicted) - before)
         if surplus < 0:
             return None

@@ -30,13 +30,13 @@ if TYPE_CHECKING:
     from ....solver.model.solution import Solution
 
 # The most moves for which single evictions are tried after batches fail.
-_FEW: Final = 500
+_MAX_SINGLE_EVICTIONS: Final = 500
 # Moves up to which all orders are searched for one that keeps replicas ready.
-_SEARCHED: Final = 12
+_MAX_SEARCHED_MOVES: Final = 12
 
 
 @dataclass(frozen=True)
-class Decoded:
+class DecodedMoves:
     """The result of decoding a solution.
 
     Attributes
@@ -51,33 +51,37 @@ class Decoded:
 
     outcome: Outcome
     end: State
-    whole: bool
+    is_complete: bool
     conflict: tuple[Component, Component] | None = None
 
 
-def decode(problem: Problem, solution: Solution, deadline: Deadline) -> Decoded:
+def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedMoves:
     """Put a solution in an order."""
-    wanted = relocations(problem, solution)
-    moves, partial, none = _order(problem, wanted, deadline)
-    if moves is None and (none or problem.devices is not None) and overlaps(problem, solution):
-        wanted = relocations(problem, solution, cancel=False)
-        moves, partial, none = _order(problem, wanted, deadline)
+    target = relocations(problem, solution)
+    moves, partial, is_infeasible = _order(problem, target, deadline)
+    if moves is None and (is_infeasible or problem.devices is not None) and overlaps(problem, solution):
+        target = relocations(problem, solution, cancel=False)
+        moves, partial, is_infeasible = _order(problem, target, deadline)
     if moves is not None:
-        return Decoded(*outcome_of(problem, moves), whole=True)
-    conflict = _conflict(problem, solution) if none else None
-    return Decoded(*outcome_of(problem, partial), whole=False, conflict=conflict)
+        return DecodedMoves(*outcome_of(problem, moves), is_complete=True)
+    conflict = _conflict(problem, solution) if is_infeasible else None
+    return DecodedMoves(*outcome_of(problem, partial), is_complete=False, conflict=conflict)
 
 
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     """Reorder a plan to keep a ready replica of each workload, in few batches, with the same result."""
     assert problem.mobility is not None
     counts, _ = counted(problem, outcome)
-    wanted = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
-    order = greedy_order(problem, wanted)
-    fewer = order.done and batches(order.moves) < batches(outcome.moves) and replays(problem, order.moves)
+    target = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
+    order = greedy_order(problem, target)
+    fewer = (
+        order.is_complete and batches(order.moves) < batches(outcome.moves) and replays(problem, order.moves)
+    )
 
     def reorder() -> Sequence[Move] | None:
-        moves = _order(problem, wanted, NEVER if len(wanted.leaving) <= _SEARCHED else Deadline.after(0))[0]
+        moves = _order(
+            problem, target, NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
+        )[0]
         return moves if moves is not None and replays(problem, moves) else None
 
     first: Sequence[Move] = order.moves if fewer else outcome.moves
@@ -87,10 +91,10 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
 
 def replays(problem: Problem, moves: Sequence[Move]) -> bool:
     """Whether a plan passes the replay."""
-    return not replay_fault(problem, moves)
+    return not replay_error(problem, moves)
 
 
-def replay_fault(problem: Problem, moves: Sequence[Move]) -> str:
+def replay_error(problem: Problem, moves: Sequence[Move]) -> str:
     """Return why a plan fails the replay; empty if it passes."""
     mobility = problem.mobility
     assert mobility is not None
@@ -99,36 +103,36 @@ def replay_fault(problem: Problem, moves: Sequence[Move]) -> str:
 
 def batches(moves: Sequence[Move]) -> int:
     """Count the runs of marks and leaves between binds."""
-    leaving = [isinstance(move, Mark | Leave) for move in moves]
-    return sum(now and not before for before, now in pairwise([False, *leaving]))
+    is_eviction = [isinstance(move, Mark | Leave) for move in moves]
+    return sum(current and not previous for previous, current in pairwise([False, *is_eviction]))
 
 
 def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]:
     """Return the plan that takes some steps, and the state in which they end."""
     end = problem.state.copy()
     apply_moves(problem.cluster, end, moves)
-    gone = dict.fromkeys(sorted(pods_leaving(moves)))
-    found = new_allocations(problem.state, end)
-    return Outcome(tuple(moves), bound_nodes(moves), {}, gone, found), end
+    victims = dict.fromkeys(sorted(pods_leaving(moves)))
+    allocations = new_allocations(problem.state, end)
+    return Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations), end
 
 
 def _order(
-    problem: Problem, wanted: Relocations, deadline: Deadline
+    problem: Problem, target: Relocations, deadline: Deadline
 ) -> tuple[Sequence[Move] | None, Sequence[Move], bool]:
     """Return an order, its longest prefix that replaces all evicted pods, and whether none exists."""
     partial: Sequence[Move] = ()
     for in_batches in (True, False):
-        if not in_batches and len(wanted.leaving) > _FEW:
+        if not in_batches and len(target.victims) > _MAX_SINGLE_EVICTIONS:
             break
-        order = greedy_order(problem, wanted, in_batches=in_batches)
-        if order.done:
+        order = greedy_order(problem, target, in_batches=in_batches)
+        if order.is_complete:
             return order.moves, (), False
-        if order.clean > len(partial):
-            partial = order.moves[: order.clean]
-    found = ExhaustiveOrder(problem, wanted, deadline).run()
-    if found.verdict is Verdict.FOUND:
-        return found.moves, (), False
-    return None, partial, found.verdict is Verdict.NONE_EXISTS
+        if order.prefix_length > len(partial):
+            partial = order.moves[: order.prefix_length]
+    result = ExhaustiveOrder(problem, target, deadline).run()
+    if result.verdict is Verdict.FOUND:
+        return result.moves, (), False
+    return None, partial, result.verdict is Verdict.NONE_EXISTS
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
@@ -154,12 +158,14 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     for component in relations.components:
         if not classes.isdisjoint(component.classes):
             classes |= component.classes
-    drawn = {b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.charges}
+    charged_pdbs = {
+        b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.charges
+    }
     victims = {
         v.index
-        for index, found in movable_by_class(problem).items()
-        for v in found
-        if index in classes or not drawn.isdisjoint(v.charges)
+        for index, movable in movable_by_class(problem).items()
+        for v in movable
+        if index in classes or not charged_pdbs.isdisjoint(v.charges)
     }
     victims |= {v for c in relations.components if not classes.isdisjoint(c.classes) for v in c.victims}
     nodes = {n for index, n in solution.counts}

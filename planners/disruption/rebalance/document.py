@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 
 def rebalancing(
-    round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], watch: ProgressListener
+    round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], listener: ProgressListener
 ) -> Rebalancing:
-    """Replay a plan and write it down.
+    """Replay a plan and build its document.
 
     Raises
     ------
@@ -34,7 +34,7 @@ def rebalancing(
     cluster, mobility = round_.cluster, round_.mobility
     keys, names = [info.key for info in cluster.pods], cluster.node_names
     steps = steps_of(cluster, outcome.moves)
-    end = replay(round_.moving, steps, watch=watch, admit=mobility.admits)
+    end = replay(round_.moving, steps, watch=listener, admit=mobility.admits)
     before, after = free_nodes(cluster, mobility, round_.state), free_nodes(cluster, mobility, end)
     origin = round_.moving.original
     return Rebalancing(
@@ -62,10 +62,10 @@ def rebalancing(
 
 def tiers_of(value: ObjectiveVector, bounds: Mapping[str, int | None] | None = None) -> tuple[Tier, ...]:
     """Return tiers with their bounds, or with none."""
-    found = []
+    reported = []
     for tier in value.tiers:
         bound = None if bounds is None else bounds.get(tier.name)
-        found.append(
+        reported.append(
             Tier(name=tier.name, sense=tier.sense, value=tier.value, bound=bound, proven=bound == tier.value)
         )
-    return tuple(found)
+    return tuple(reported)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import Problem
 
 
-def least_squares(problem: Problem, most: int) -> list[int]:
+def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
     """Return the least sum of squared loads after 0, 1, ... moves, as long as it falls.
 
     Parameters
@@ -36,17 +36,17 @@ def least_squares(problem: Problem, most: int) -> list[int]:
     reached = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for index in movable_by_class(problem):
         reached |= problem.classes[index].mask
-    most = min(most, int(movable.sum()))
+    max_moves = min(max_moves, int(movable.sum()))
     gains = [
         2 * k - 1 - 2 * j for k, m in zip(loads.tolist(), movable.tolist(), strict=True) for j in range(m)
     ]
-    slots = np.where(reached, np.clip(cluster.allowed_pods - loads, 0, most), 0)
+    slots = np.where(reached, np.clip(cluster.allowed_pods - loads, 0, max_moves), 0)
     costs = [2 * k + 1 + 2 * j for k, s in zip(loads.tolist(), slots.tolist(), strict=True) for j in range(s)]
     gains.sort(reverse=True)
     costs.sort()
-    found = [int((loads**2).sum())]
-    for gain, cost in zip(gains[:most], costs[:most], strict=False):
+    sums_of_squares = [int((loads**2).sum())]
+    for gain, cost in zip(gains[:max_moves], costs[:max_moves], strict=False):
         if gain <= cost:
             break
-        found.append(found[-1] - gain + cost)
-    return found
+        sums_of_squares.append(sums_of_squares[-1] - gain + cost)
+    return sums_of_squares

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from .assignment import Relocations
 
 #: Limits on expanded states, and on pods that move or are newly scheduled.
-LIMIT: Final = 20_000
-_DEEPEST: Final = 200
+_MAX_STATES: Final = 20_000
+_MAX_PODS: Final = 200
 
 
 class ExhaustiveOrder:
@@ -33,53 +33,55 @@ class ExhaustiveOrder:
     only if all pods of a class charge the same budgets.
     """
 
-    def __init__(self, problem: Problem, wanted: Relocations, deadline: Deadline) -> None:
+    def __init__(self, problem: Problem, target: Relocations, deadline: Deadline) -> None:
         assert problem.mobility is not None
-        self._problem, self._cluster, self._wanted = problem, problem.cluster, wanted
+        self._problem, self._cluster, self._target = problem, problem.cluster, target
         self._deadline = deadline
         self._successors = successors = problem.mobility.successors
         class_of = {pod: v for v in problem.victims for pod in v.pods}
-        self._leaving: dict[int, list[int]] = {}
-        for pod in reversed(wanted.leaving):
-            self._leaving.setdefault(class_of[pod].index, []).append(pod)
-        self._marked: dict[int, list[int]] = {v: [] for v in self._leaving}
+        self._to_evict: dict[int, list[int]] = {}
+        for pod in reversed(target.victims):
+            self._to_evict.setdefault(class_of[pod].index, []).append(pod)
+        self._marked: dict[int, list[int]] = {v: [] for v in self._to_evict}
         self._class_of = {
             v.index: index for index, victims in movable_by_class(problem).items() for v in victims
         }
-        never = set(successors.values())
-        self._waiting = {c.index: [i for i in reversed(c.pods) if i not in never] for c in problem.classes}
-        self._away: dict[int, list[int]] = {c.index: [] for c in problem.classes}
-        self._places = Counter(wanted.counts)
+        replacements = set(successors.values())
+        self._pending = {
+            c.index: [i for i in reversed(c.pods) if i not in replacements] for c in problem.classes
+        }
+        self._unbound: dict[int, list[int]] = {c.index: [] for c in problem.classes}
+        self._places = Counter(target.counts)
         self._rules = problem.mobility.rules
         self._below_quorum: frozenset[int] = frozenset()
-        self._origin = {successors[v]: v for v in wanted.leaving}
+        self._origin = {successors[v]: v for v in target.victims}
         relations = relations_of(problem)
         self._related = relations.component_of_victim
-        self._alike = all(
-            len({v.charges for v in victims if v.index in self._leaving}) <= 1
+        self._has_uniform_pdbs = all(
+            len({v.charges for v in victims if v.index in self._to_evict}) <= 1
             for victims in movable_by_class(problem).values()
         )
 
     def run(self) -> DfsResult[Move]:
         """Find an order, or prove that none exists, or stop at the limit."""
         problem = self._problem
-        size = len(self._wanted.leaving) + sum(self._wanted.counts.values())
-        if size > _DEEPEST:
+        size = len(self._target.victims) + sum(self._target.counts.values())
+        if size > _MAX_PODS:
             return DfsResult(Verdict.LIMIT_REACHED)
-        found = depth_first(self, problem.state.copy(), LIMIT, self._deadline)
+        result = depth_first(self, problem.state.copy(), _MAX_STATES, self._deadline)
         # an order may exist with devices other than the allocator's choice
-        complete = self._alike and problem.devices is None
-        return found if complete or found.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
+        complete = self._has_uniform_pdbs and problem.devices is None
+        return result if complete or result.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod has moved."""
         return not self._below_quorum and not any(
-            any(todo.values()) for todo in (self._leaving, self._marked, self._places)
+            any(todo.values()) for todo in (self._to_evict, self._marked, self._places)
         )
 
     def key(self, state: State) -> Hashable:
         """Identify a state up to equivalent pods."""
-        pods = (*self._leaving.values(), *self._marked.values())
+        pods = (*self._to_evict.values(), *self._marked.values())
         return tuple(map(len, pods)), tuple(self._places.values()), state.bindings(), self._below_quorum
 
     def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
@@ -97,21 +99,21 @@ class ExhaustiveOrder:
     def _candidate(self, index: int, node: int) -> int | None:
         """Return the next pod to bind: a replacement that may go there, or an admitted pending pod."""
         home = self._problem.state.node_of
-        away = self._away[index]
-        found = next(
-            (i for i in reversed(away) if home[self._origin[i]] != node or self._rules.may_return(i)), None
+        unbound = self._unbound[index]
+        replacement = next(
+            (i for i in reversed(unbound) if home[self._origin[i]] != node or self._rules.may_return(i)), None
         )
-        if found is not None:
-            return found
-        due = sum(
+        if replacement is not None:
+            return replacement
+        to_evict = sum(
             len(pods)
-            for of in (self._leaving, self._marked)
-            for v, pods in of.items()
+            for victims in (self._to_evict, self._marked)
+            for v, pods in victims.items()
             if self._class_of[v] == index
         )
-        left = sum(number for (c, _), number in self._places.items() if c == index)
-        waiting = self._waiting[index]
-        return waiting[-1] if waiting and left > due + len(away) else None
+        to_bind = sum(number for (c, _), number in self._places.items() if c == index)
+        pending = self._pending[index]
+        return pending[-1] if pending and to_bind > to_evict + len(unbound) else None
 
     def _binds(self, state: State) -> Iterator[tuple[list[Move], State]]:
         for index, node in sorted(+self._places):
@@ -119,7 +121,7 @@ class ExhaustiveOrder:
             if pod is None or not self._passes(state, pod, node):
                 continue
             origin = self._origin.get(pod)
-            queue = (self._waiting if origin is None else self._away)[index]
+            queue = (self._pending if origin is None else self._unbound)[index]
             apply_moves(self._cluster, state, [Bind(pod, node)])
             self._places[index, node] -= 1
             queue.remove(pod)
@@ -132,21 +134,21 @@ class ExhaustiveOrder:
             state.take_back(pod)
 
     def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
-        for source, marked in ((self._marked, True), (self._leaving, False)):
+        for source, marked in ((self._marked, True), (self._to_evict, False)):
             for v, pods in source.items():
                 if not pods or not (marked or self._rules.allowances.permit(state, pods[-1])):
                     continue
-                after, pod, away = state.copy(), pods.pop(), self._away[self._class_of[v]]
+                after, pod, unbound = state.copy(), pods.pop(), self._unbound[self._class_of[v]]
                 steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
-                away.append(self._successors[pod])
+                unbound.append(self._successors[pod])
                 yield steps, after
-                away.remove(self._successors[pod])
+                unbound.remove(self._successors[pod])
                 pods.append(pod)
 
     def _marks(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """A terminating pod still satisfies affinity, but spread constraints no longer count it."""
-        for v, pods in self._leaving.items():
+        for v, pods in self._to_evict.items():
             if pods and v in self._related and self._rules.allowances.permit(state, pods[-1]):
                 self._marked[v].append(pod := pods.pop())
                 state.mark(pod)

@@ -11,7 +11,7 @@ from ....framework.planning.packing import choose_node, tightest
 from ....framework.rules.groups import group_of
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.plans.apply import apply_moves, fits
-from .starts import emptied
+from .starts import move_in_batches
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -26,45 +26,45 @@ if TYPE_CHECKING:
 _TRIES: Final = 20
 
 
-def room_made(problem: Problem, moves: Sequence[Move], until: Deadline) -> tuple[Move, ...]:
+def admit_greedily(problem: Problem, moves: Sequence[Move], deadline: Deadline) -> tuple[Move, ...]:
     """Extend a plan by admitting pending pods, each by moving a few others within their budgets.
 
     Members of pod groups are skipped, since one alone may not reach the quorum.
     """
     mobility = problem.mobility
     assert mobility is not None
-    state, done = problem.state.copy(), list(moves)
+    state, plan = problem.state.copy(), list(moves)
     apply_moves(problem.cluster, state, moves)
-    made = frozenset(mobility.successors.values())
-    left = mobility.limit - sum(isinstance(move, Leave) for move in moves)
+    replacements = frozenset(mobility.successors.values())
+    moves_left = mobility.limit - sum(isinstance(move, Leave) for move in moves)
     for cls in sorted(problem.classes, key=lambda c: (-c.priority, c.index)):
-        waiting = [i for i in cls.pods if i not in made and state.node_of[i] < 0]
-        for pod in waiting if group_of(problem.cluster, cls.pod) is None else ():
-            if until.expired:
-                return tuple(done)
-            found = _let_in(problem, state, cls, pod, left)
-            if found is None:
+        pending = [i for i in cls.pods if i not in replacements and state.node_of[i] < 0]
+        for pod in pending if group_of(problem.cluster, cls.pod) is None else ():
+            if deadline.expired:
+                return tuple(plan)
+            admission = _admit_pod(problem, state, cls, pod, moves_left)
+            if admission is None:
                 break
-            steps, state = found
-            done += steps
-            left -= sum(isinstance(move, Leave) for move in steps)
-    return tuple(done)
+            steps, state = admission
+            plan += steps
+            moves_left -= sum(isinstance(move, Leave) for move in steps)
+    return tuple(plan)
 
 
-def _let_in(
-    problem: Problem, state: State, cls: PodClass, pod: int, left: int
+def _admit_pod(
+    problem: Problem, state: State, cls: PodClass, pod: int, moves_left: int
 ) -> tuple[list[Move], State] | None:
     """Return the steps that admit one pod, and their final state; None if no node was found."""
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
     for node in _nodes(problem, state, cls):
         movers = _movers(problem, state, cls, node)
-        if movers is None or len(movers) > left:
+        if movers is None or len(movers) > moves_left:
             continue
-        if not movers and left and (found := _with_freed_device(problem, state, pod, node)):
-            return found
+        if not movers and moves_left and (admission := _with_freed_device(problem, state, pod, node)):
+            return admission
         trial = state.copy()
         everywhere[node] = False
-        steps = emptied(problem, trial, movers, everywhere, tightest)
+        steps = move_in_batches(problem, trial, movers, everywhere, tightest)
         everywhere[node] = True
         if steps is None or not fits(problem.cluster, trial, pod, node):
             continue
@@ -100,17 +100,17 @@ def _tightest_node(state: State, pod: int, allowed: Bools) -> int:
     return choose_node(state, pod, tightest, allowed, groups=False)
 
 
-def _lacking(problem: Problem, state: State, cls: PodClass) -> Ints:
+def _shortfalls(problem: Problem, state: State, cls: PodClass) -> Ints:
     """Return each node's shortfall of each resource for one pod of a class; int64[R, N]."""
     free = problem.cluster.allocatable - state.requested
-    asked = cls.request.reshape(-1, 1)
-    return np.where(asked > 0, np.maximum(asked - free, 0), 0)
+    request = cls.request.reshape(-1, 1)
+    return np.where(request > 0, np.maximum(request - free, 0), 0)
 
 
 def _nodes(problem: Problem, state: State, cls: PodClass) -> Iterator[int]:
     """Yield the feasible nodes of a class, smallest shortfall first."""
     size = np.maximum(problem.cluster.allocatable, 1).astype(float)
-    share = (_lacking(problem, state, cls) / size).max(axis=0)
+    share = (_shortfalls(problem, state, cls) / size).max(axis=0)
     nodes = np.flatnonzero(cls.mask)
     yield from nodes[np.argsort(share[nodes], kind="stable")][:_TRIES].tolist()
 
@@ -118,22 +118,22 @@ def _nodes(problem: Problem, state: State, cls: PodClass) -> Iterator[int]:
 def _movers(problem: Problem, state: State, cls: PodClass, node: int) -> list[int] | None:
     """Return a minimal set of pods that frees enough capacity; None if there is none."""
     usage = problem.cluster.usage
-    lacking = _lacking(problem, state, cls)[:, node].copy()
-    if not lacking.any():
+    shortfall = _shortfalls(problem, state, cls)[:, node].copy()
+    if not shortfall.any():
         return []
-    here = [p for v in problem.victims_on.get(node, ()) for p in v.pods if int(state.node_of[p]) == node]
+    on_node = [p for v in problem.victims_on.get(node, ()) for p in v.pods if int(state.node_of[p]) == node]
     size = np.maximum(problem.cluster.allocatable[:, node], 1).astype(float)
-    here.sort(key=lambda p: -float((np.minimum(usage[p], lacking) / size).sum()))
+    on_node.sort(key=lambda p: -float((np.minimum(usage[p], shortfall) / size).sum()))
     chosen: list[int] = []
-    for pod in here:
-        if (lacking <= 0).all():
+    for pod in on_node:
+        if (shortfall <= 0).all():
             break
         chosen.append(pod)
-        lacking -= usage[pod]
-    if (lacking > 0).any():
+        shortfall -= usage[pod]
+    if (shortfall > 0).any():
         return None
     for pod in list(chosen):
-        if (lacking + usage[pod] <= 0).all():
+        if (shortfall + usage[pod] <= 0).all():
             chosen.remove(pod)
-            lacking += usage[pod]
+            shortfall += usage[pod]
     return chosen

@@ -31,7 +31,7 @@ def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
         nodes=np.arange(count),
         kept=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
-        limits=[(dict.fromkeys(nodes, -1), most - len(nodes)) for nodes, most in mobility.floors],
+        limits=[(dict.fromkeys(nodes, -1), max_freed - len(nodes)) for nodes, max_freed in mobility.floors],
     )
 
 

@@ -60,11 +60,11 @@ def operator_conditions(
 def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     """Return the conditions by budget, for pods that nothing but their budget keeps in place."""
     cluster = round_.plain
-    held = defaultdict(list)
-    for i in round_.staying:
+    blocked_pods = defaultdict(list)
+    for i in round_.unmovable:
         if i not in round_.moving.movable.reasons:
-            held[covering(cluster, i)[0].index].append(cluster.pods[i].pod)
-    if not held:
+            blocked_pods[covering(cluster, i)[0].index].append(cluster.pods[i].pod)
+    if not blocked_pods:
         return {}
     snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
@@ -73,6 +73,6 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
             cause=f"PDB {budgets[index].key} is closed, but the operator of {operator} may open it",
             pods=tuple(pod.key for pod in pods),
         )
-        for index, pods in held.items()
+        for index, pods in blocked_pods.items()
         if (operator := managing_kind(kinds, owners, budgets[index].source, pods, snapshot.pods))
     }

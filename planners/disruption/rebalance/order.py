@@ -40,62 +40,64 @@ class MoveOrder:
         Bound replacements whose gang is not complete yet.
     """
 
-    def __init__(self, problem: Problem, wanted: Relocations) -> None:
+    def __init__(self, problem: Problem, target: Relocations) -> None:
         assert problem.mobility is not None
-        self.problem, self.cluster, self.wanted = problem, problem.cluster, wanted
+        self.problem, self.cluster, self.target = problem, problem.cluster, target
         self.successors = problem.mobility.successors
         self.class_of = {i: c.index for c in problem.classes for i in c.pods}
         self.victim_class = {p: v for v in problem.victims for p in v.pods}
         self.state = problem.state.copy()
         self.moves: list[Move] = []
-        self.clean = 0
+        self.prefix_length = 0
         self.rules = problem.mobility.rules
         self.below_quorum: frozenset[int] = frozenset()
-        self.here = dict.fromkeys(wanted.leaving)
-        self.places = Counter(wanted.counts)
-        self.away: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
-        never = set(self.successors.values())
-        self.waiting = {c.index: deque(i for i in c.pods if i not in never) for c in problem.classes}
-        self._origin = {self.successors[v]: v for v in wanted.leaving}
-        self._out = 0
-        self._due = Counter(self.class_of[self.successors[v]] for v in wanted.leaving)
-        self._left: Counter[int] = Counter()
-        for (index, _), number in wanted.counts.items():
-            self._left[index] += number
+        self.to_evict = dict.fromkeys(target.victims)
+        self.places = Counter(target.counts)
+        self.unbound: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
+        replacements = set(self.successors.values())
+        self.pending = {c.index: deque(i for i in c.pods if i not in replacements) for c in problem.classes}
+        self._origin = {self.successors[v]: v for v in target.victims}
+        self._n_unbound = 0
+        self._evictions_left = Counter(self.class_of[self.successors[v]] for v in target.victims)
+        self._bindings_left: Counter[int] = Counter()
+        for (index, _), number in target.counts.items():
+            self._bindings_left[index] += number
 
     @property
-    def done(self) -> bool:
+    def is_complete(self) -> bool:
         """Whether every pod has reached its destination."""
-        return not (self.here or self.places or self._out or self.below_quorum)
+        return not (self.to_evict or self.places or self._n_unbound or self.below_quorum)
 
     def index_of(self, victim: int) -> int:
         """Return the class of a running pod's successor."""
         return self.class_of[self.successors[victim]]
 
-    def may_leave(self, pod: int) -> bool:
+    def may_evict(self, pod: int) -> bool:
         """Whether a pod may be evicted now."""
         return not self.below_quorum and self.rules.allowances.permit(self.state, pod)
 
-    def leave(self, pod: int) -> None:
+    def evict(self, pod: int) -> None:
         """Mark and evict a pod, which its controller recreates."""
         self.state.mark(pod)
         self.state.remove(pod)
         self.moves += [Mark(pod), Leave(pod)]
-        del self.here[pod]
+        del self.to_evict[pod]
         index = self.index_of(pod)
-        self.away[index].append(self.successors[pod])
-        self._due[index] -= 1
-        self._out += 1
+        self.unbound[index].append(self.successors[pod])
+        self._evictions_left[index] -= 1
+        self._n_unbound += 1
 
     def candidate(self, index: int, node: int) -> int | None:
         """Return the pod of a class to bind to a node next; None if there is none."""
-        made, waiting = self.away[index], self.waiting[index]
+        unbound, pending = self.unbound[index], self.pending[index]
         node_of = self.problem.state.node_of
-        found = next((i for i in made if node_of[self._origin[i]] != node or self.rules.may_return(i)), None)
-        if found is not None:
-            return found
-        spare = self._left[index] - self._due[index] - len(made)
-        return waiting[0] if waiting and spare > 0 else None
+        replacement = next(
+            (i for i in unbound if node_of[self._origin[i]] != node or self.rules.may_return(i)), None
+        )
+        if replacement is not None:
+            return replacement
+        spare = self._bindings_left[index] - self._evictions_left[index] - len(unbound)
+        return pending[0] if pending and spare > 0 else None
 
     def passes(self, pod: int, node: int) -> bool:
         """Whether a pod passes every filter on a node now, and a replacement the move rules."""
@@ -109,31 +111,31 @@ class MoveOrder:
         apply_moves(self.cluster, self.state, [move])
         self.moves.append(move)
         index = self.class_of[pod]
-        self._left[index] -= 1
+        self._bindings_left[index] -= 1
         self.places[index, node] -= 1
         if not self.places[index, node]:
             del self.places[index, node]
         if pod in self._origin:
-            self.away[index].remove(pod)
-            self._out -= 1
+            self.unbound[index].remove(pod)
+            self._n_unbound -= 1
             self.below_quorum |= {pod}
         else:
-            self.waiting[index].remove(pod)
+            self.pending[index].remove(pod)
         self.below_quorum = self.rules.below_quorum(self.state, self.below_quorum)
-        if not self._out and not self.below_quorum:
-            self.clean = len(self.moves)
+        if not self._n_unbound and not self.below_quorum:
+            self.prefix_length = len(self.moves)
 
 
-def greedy_order(problem: Problem, wanted: Relocations, *, in_batches: bool = True) -> MoveOrder:
-    """Apply greedy steps until none is possible; `done` reports whether the order is complete.
+def greedy_order(problem: Problem, target: Relocations, *, in_batches: bool = True) -> MoveOrder:
+    """Apply greedy steps until none is possible; `is_complete` reports whether the order is complete.
 
     A batch evicts all pods with a feasible destination, as far as budgets allow; without batches, one pod is
     evicted at a time. If no destination is feasible, a blocking pod is evicted.
     """
-    return _Rule(MoveOrder(problem, wanted), in_batches=in_batches).run()
+    return _GreedyOrder(MoveOrder(problem, target), in_batches=in_batches).run()
 
 
-class _Rule:
+class _GreedyOrder:
     """Alternates bindings and evictions, rechecking only the destinations that changed."""
 
     def __init__(self, order: MoveOrder, *, in_batches: bool) -> None:
@@ -161,10 +163,10 @@ class _Rule:
         while True:
             # Any eviction can unblock a gang, or the pods that share a volume.
             self._stale.update(
-                place for places in self._in_cohort.values() for place in places if order.away[place[0]]
+                place for places in self._in_cohort.values() for place in places if order.unbound[place[0]]
             )
             self._bind_all()
-            if order.done or not order.here or not self._let_leave():
+            if order.is_complete or not order.to_evict or not self._evict_next():
                 return order
 
     def _changed(self, node: int, component: int | None) -> None:
@@ -198,14 +200,14 @@ class _Rule:
         order, rules, state = self._order, self._order.rules, self._order.state
         if order.below_quorum & {i for group in rules.groups_of(pod) for i in group.members}:
             return True
-        if not rules.groups_of(pod) or pod not in order.away[order.class_of[pod]]:
+        if not rules.groups_of(pod) or pod not in order.unbound[order.class_of[pod]]:
             return True
         places = Counter({place: order.places[place] for place in self._in_cohort[rules.cohort[pod]]})
         places[order.class_of[pod], node] -= 1
         placed = [pod]
         apply_moves(order.cluster, state, [Bind(pod, node)])
         for index, target in places.elements():
-            other = next((i for i in (*order.away[index], *order.waiting[index]) if i not in placed), None)
+            other = next((i for i in (*order.unbound[index], *order.pending[index]) if i not in placed), None)
             if other is not None and order.passes(other, target):
                 apply_moves(order.cluster, state, [Bind(other, target)])
                 placed.append(other)
@@ -224,44 +226,44 @@ class _Rule:
         places = (p for p in self._of_class.get(index, ()) if p in order.places)
         return sum(order.places[place] for place in places if order.passes(pod, place[1]))
 
-    def _let_leave(self) -> bool:
+    def _evict_next(self) -> bool:
         """Evict the next pods; return false if none may be evicted."""
         order = self._order
-        victims = sorted(order.here, key=lambda v: (order.index_of(v), v))
-        open_now: dict[int, int] = {}
-        left = False
+        victims = sorted(order.to_evict, key=lambda v: (order.index_of(v), v))
+        open_places: dict[int, int] = {}
+        evicted = False
         for v in victims:
-            if not order.may_leave(v):
+            if not order.may_evict(v):
                 continue
             index = order.index_of(v)
-            if index not in open_now:
-                open_now[index] = self._open_places(index) - len(order.away[index])
-            if open_now[index] > 0:
-                open_now[index] -= 1
-                self._leave(v)
-                left = True
+            if index not in open_places:
+                open_places[index] = self._open_places(index) - len(order.unbound[index])
+            if open_places[index] > 0:
+                open_places[index] -= 1
+                self._evict(v)
+                evicted = True
                 if not self._in_batches:
                     return True
-        if left:
+        if evicted:
             return True
-        first = next(self._in_the_way(victims), None)
+        first = next(self._blocking_pods(victims), None)
         if first is not None:
-            self._leave(first)
+            self._evict(first)
         return first is not None
 
-    def _in_the_way(self, victims: Sequence[int]) -> Iterator[int]:
+    def _blocking_pods(self, victims: Sequence[int]) -> Iterator[int]:
         """Yield evictable pods: first on nodes that pods already wait for, then on other destinations."""
         order, home = self._order, self._order.problem.state.node_of
         awaited = {n for c, n in order.places if order.candidate(c, n) is not None}
-        coming = {n for _, n in order.places}
-        for nodes in (awaited, coming):
-            yield from (v for v in victims if int(home[v]) in nodes and order.may_leave(v))
-        yield from (v for v in victims if order.may_leave(v))
+        destinations = {n for _, n in order.places}
+        for nodes in (awaited, destinations):
+            yield from (v for v in victims if int(home[v]) in nodes and order.may_evict(v))
+        yield from (v for v in victims if order.may_evict(v))
 
-    def _leave(self, pod: int) -> None:
+    def _evict(self, pod: int) -> None:
         order = self._order
         home, index = int(order.state.node_of[pod]), order.index_of(pod)
-        order.leave(pod)
-        of = self._relations.component_of_victim
-        self._changed(home, of.get(order.victim_class[pod].index))
+        order.evict(pod)
+        component_of = self._relations.component_of_victim
+        self._changed(home, component_of.get(order.victim_class[pod].index))
         self._stale.update(self._of_class.get(index, ()))

@@ -16,7 +16,7 @@ from ....solver.bounds.lp_relaxation import point
 from ...packing.aggregate.coverage import Coverage
 from ...packing.aggregate.dimensions import capacity_dimensions
 from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
-from .evenness import least_squares
+from .evenness import min_squared_loads
 from .node_choice import move_choice
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class MoveRelaxation(AggregateRelaxation):
 
     @cached_property
     def _min_squares(self) -> list[int]:
-        return least_squares(self.problem, self._mobility.limit)
+        return min_squared_loads(self.problem, self._mobility.limit)
 
     def nodes_to_free(
         self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()

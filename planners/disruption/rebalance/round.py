@@ -35,12 +35,12 @@ if TYPE_CHECKING:
 
 
 _DIGITS: Final = 9
-_MOST_PRICE: Final = 10**15
+_MAX_TOTAL_PRICE: Final = 10**15
 """The finest price, and the most of all nodes together in units of their last digit."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class MoveWishes:
+class MoveRequest:
     """A rebalancing request.
 
     Attributes
@@ -87,7 +87,7 @@ class MoveRound:
     plain: Cluster
     moving: Moving
     mobility: Mobility
-    staying: Mapping[int, str]
+    unmovable: Mapping[int, str]
     price_unit: str | None = None
     protected: Mapping[str, str] = field(default_factory=dict)
 
@@ -102,7 +102,7 @@ class MoveRound:
         return State.initial(self.cluster)
 
 
-def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener = unwatched) -> MoveRound:
+def move_round(snapshot: Snapshot, request: MoveRequest, listener: ProgressListener = unwatched) -> MoveRound:
     """Find the movable pods and create their replacements.
 
     Pending pods are part of the round only if they are to be admitted.
@@ -112,9 +112,9 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
     KubestowError
         If a price is missing or not a number, or the round needs an unsupported feature.
     """
-    prices, unit = _prices(snapshot.nodes, wishes)
-    protected = protected_nodes(snapshot, wishes.options)
-    admits = wishes.goal == "admit" or wishes.waiting
+    prices, unit = _prices(snapshot.nodes, request)
+    protected = protected_nodes(snapshot, request.options)
+    admits = request.goal == "admit" or request.waiting
     if not admits:
         # Nominated pods keep their reservation; a scheduler name without a profile keeps them unscheduled.
         pods = (
@@ -124,15 +124,17 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
         )
         snapshot = replace(snapshot, pods=tuple(pods))
     snapshot = replace(snapshot, limits=EvictionLimits(evictions=0))
-    plain = build_cluster(snapshot, watch)
+    plain = build_cluster(snapshot, listener)
     require_supported(plain)
-    shut = _shut(plain, wishes.options)
-    moving = moving_in(plain, wishes.options, lambda pod, node: plain.pod_index[pod] not in shut, watch)
+    blocked = _blocked_by_pdbs(plain, request.options)
+    moving = moving_in(
+        plain, request.options, lambda pod, node: plain.pod_index[pod] not in blocked, listener
+    )
     blocking = moving.movable.blocking()
-    staying = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
-    staying |= {i: words for i, words in shut.items() if i not in moving.movable.reasons}
+    unmovable = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
+    unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.reasons}
     kept = np.zeros(plain.n_nodes, dtype=np.bool_)
-    kept[[plain.pods[i].initial_node for i in staying]] = True
+    kept[[plain.pods[i].initial_node for i in unmovable]] = True
     for i, node in () if admits else moving.rules.nominees.items():
         protected.setdefault(plain.node_names[node], f"{plain.pods[i].key} is nominated to it")
     kept[[plain.node_index[name] for name in protected]] = True
@@ -142,20 +144,20 @@ def move_round(snapshot: Snapshot, wishes: MoveWishes, watch: ProgressListener =
                 kept[node] = True
                 protected.setdefault(plain.node_names[node], f"evicting its pods would fail Job {limit.job}")
     mobility = Mobility(
-        goal=wishes.goal,
+        goal=request.goal,
         successors=moving.replacement,
         charges={i: tuple(b.index for b in covering(plain, i)) for i in moving.replacement},
         rules=moving.rules,
         kept=kept,
         prices=prices,
-        most=wishes.most,
-        memory=wishes.memory,
-        waiting=wishes.waiting,
+        most=request.most,
+        memory=request.memory,
+        waiting=request.waiting,
     )
-    return MoveRound(plain, moving, mobility, staying, unit, protected)
+    return MoveRound(plain, moving, mobility, unmovable, unit, protected)
 
 
-def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
+def _blocked_by_pdbs(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
     """Return the running pods whose budget allows no eviction, each with the reason."""
     closed = (i for i in cluster.bound if any(not budget.allowed for budget in covering(cluster, i)))
     pods = [i for i in closed if why_not(cluster, i, options) is None]
@@ -164,20 +166,20 @@ def _shut(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
     }
 
 
-def _prices(nodes: tuple[Node, ...], wishes: MoveWishes) -> tuple[Ints | None, str | None]:
+def _prices(nodes: tuple[Node, ...], request: MoveRequest) -> tuple[Ints | None, str | None]:
     """Return the node prices as integers, and their unit."""
-    if not wishes.price:
+    if not request.price:
         return None, None
-    prices = [_price(node, wishes.price) for node in nodes]
+    prices = [_price(node, request.price) for node in nodes]
     digits = max((-int(p.as_tuple().exponent) for p in prices), default=0)
     digits = max(digits, 0)
-    if digits > _DIGITS or sum(prices) * 10**digits > _MOST_PRICE:
+    if digits > _DIGITS or sum(prices) * 10**digits > _MAX_TOTAL_PRICE:
         raise KubestowError(
-            f"{wishes.price}: prices cannot be summed exactly with more than {_DIGITS} decimals, or a "
+            f"{request.price}: prices cannot be summed exactly with more than {_DIGITS} decimals, or a "
             "total above 10^15 of the smallest unit; round them"
         )
-    whole = [int(p.scaleb(digits)) for p in prices]
-    return np.array(whole, dtype=np.int64), str(Decimal(1).scaleb(-digits))
+    integers = [int(p.scaleb(digits)) for p in prices]
+    return np.array(integers, dtype=np.int64), str(Decimal(1).scaleb(-digits))
 
 
 def _price(node: Node, key: str) -> Decimal:

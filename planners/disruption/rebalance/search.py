@@ -131,17 +131,17 @@ class NodeFreeing(Method):
 
     def _exchange(self, search: FreeingSearch, deadline: Deadline) -> bool:
         """Improve the placement; return whether there was time for that, and for its plan."""
-        rest = min(deadline, self.state.deadline.reserving(1.5 * self._planning_seconds))
-        if rest.expired:
+        turn_end = min(deadline, self.state.deadline.reserving(1.5 * self._planning_seconds))
+        if turn_end.expired:
             return False
         selection, before = search.selection, search.selection.cost[0]
         if selection.effort == 1:
-            selection.improve(self._patience, rest.fraction(0.2))
-            selection.improve(self._patience, rest.fraction(0.3), displace=True)
+            selection.improve(self._patience, turn_end.fraction(0.2))
+            selection.improve(self._patience, turn_end.fraction(0.3), displace=True)
         if any(self.state.gaps()[: self.state.names.index(tiers.MOVES)]) and selection.cost[0] == before:
             selection.effort = min(max(2 * selection.effort, 4), _MAX_EFFORT)
-            selection.improve(self._patience, rest.fraction(0.7), displace=True)
-        selection.improve(self._patience, rest)
+            selection.improve(self._patience, turn_end.fraction(0.7), displace=True)
+        selection.improve(self._patience, turn_end)
         return True
 
     def _offer(self, search: FreeingSearch) -> bool:
@@ -165,12 +165,12 @@ class MoveSearch:
         problem: Problem,
         options: SolveOptions,
         progress: ProgressCallback | None = None,
-        watch: ProgressListener = unwatched,
+        listener: ProgressListener = unwatched,
         start: float | None = None,
         params: SearchParams = DEFAULT,
     ) -> None:
         begin = monotonic() if start is None else start
-        self.state = MoveState(problem, options, params, progress, begin, watch)
+        self.state = MoveState(problem, options, params, progress, begin, listener)
 
     def run(self, candidates: Iterable[Outcome] = ()) -> None:
         """Improve on some plans until every tier is proven or the time is out."""
@@ -187,7 +187,7 @@ class MoveSearch:
 
         bounds = AggregateBounds(state)
         on_model = WholeModel(state), Neighbourhoods(state), LinearRelaxation(state, has_aggregate_bound)
-        methods = [SkewRepair(state), NodeFreeing(state, bounds), bounds, *PricedMoves(state).methods()]
+        methods = [SkewRepair(state), bounds, NodeFreeing(state, bounds), *PricedMoves(state).methods()]
         try:
             schedule(state, [*methods, *on_model])
         except KeyboardInterrupt:

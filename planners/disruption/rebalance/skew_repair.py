@@ -81,7 +81,7 @@ class Descent:
         self._problem, self._mobility, self._skews = problem, problem.mobility, skews_of(problem)
         self._counts = [skew.running.copy() for skew in self._skews]
         self._state, self._moves, self._moved = problem.state.copy(), list["Move"](), set[int]()
-        self._tied = {
+        self._coupled = {
             pod for pods in (*problem.mobility.rules.sharers, *problem.mobility.rules.wholes) for pod in pods
         }
         self._counting: dict[int, list[int]] = defaultdict(list)  # by pod or replacement
@@ -107,7 +107,7 @@ class Descent:
         skew, counts = self._skews[k], np.append(self._counts[k], 0)
         victims = sorted(skew.matching.victims, key=lambda v: -counts[skew.domain_of[v.node]])
         unmoved = (next((pod for pod in v.pods if pod not in self._moved), None) for v in victims)
-        pods = [pod for pod in unmoved if pod is not None and pod not in self._tied]
+        pods = [pod for pod in unmoved if pod is not None and pod not in self._coupled]
         for first in range(0, len(pods), _CANDIDATES):
             rated = [(pod, self._changes(pod)) for pod in pods[first : first + _CANDIDATES]]
             yield from sorted(rated, key=lambda item: item[1].min())
@@ -164,28 +164,29 @@ class SkewBounds:
 
     def __init__(self, problem: Problem) -> None:
         self._skews = skews_of(problem)
-        leavers = movable_by_class(problem)
+        movable = movable_by_class(problem)
         self._movers = [
             {v.index for v in s.matching.victims}.union(
-                v.index for cls in s.matching.classes for v in leavers.get(cls.index, ())
+                v.index for cls in s.matching.classes for v in movable.get(cls.index, ())
             )
             for s in self._skews
         ]
         self._minima, self._floors = [], []
         for skew, movers in zip(self._skews, self._movers, strict=True):
             reachable = np.zeros(len(skew.running) + 1, dtype=np.int64)
-            staying = int(skew.fixed.sum())  # pods that count wherever they go
+            always_counted = int(skew.fixed.sum())  # pods that count wherever they go
             counted = {v.index for v in skew.matching.victims if skew.domain_of[v.node] >= 0}
             for cls in skew.matching.classes:
                 reachable[np.unique(skew.domain_of[cls.mask])] += cls.size
                 if (skew.domain_of[cls.mask] >= 0).all():
-                    staying += sum(v.size for v in leavers.get(cls.index, ()) if v.index in counted)
+                    always_counted += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted)
             ceilings = skew.running + reachable[:-1]
             pods = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
             highest = 0 if skew.counts_from_zero else min(int(ceilings.min()), pods // len(ceilings))
             allowed = highest + skew.constraint.max_skew
             floor = max(
-                np.maximum(skew.fixed - allowed, 0).sum(), staying - np.minimum(ceilings, allowed).sum()
+                np.maximum(skew.fixed - allowed, 0).sum(),
+                always_counted - np.minimum(ceilings, allowed).sum(),
             )
             self._minima.append(np.arange(highest + 1)[:, None])
             self._floors.append(int(floor))
@@ -196,8 +197,8 @@ class SkewBounds:
         needed = []
         for skew, minima, floor in zip(self._skews, self._minima, self._floors, strict=True):
             arrivals = np.maximum(minima - skew.running, 0).sum(axis=1)
-            departures = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)
-            needed.append(int(np.maximum(arrivals, departures - floor - (total - self.min_skew)).min()))
+            evictions = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)
+            needed.append(int(np.maximum(arrivals, evictions - floor - (total - self.min_skew)).min()))
         moves, used = 0, set[int]()
         for k in sorted(range(len(needed)), key=lambda k: -needed[k]):
             if used.isdisjoint(self._movers[k]):

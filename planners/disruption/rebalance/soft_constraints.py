@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 _SMALL: Final = 50  # pods up to which the pass ignores the deadline
 
 
-def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, until: Deadline) -> Outcome:
+def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadline: Deadline) -> Outcome:
     """Return a replayed plan with the same evictions that is no worse in any tier."""
     mobility = problem.mobility
     assert mobility is not None
     if len(outcome.placed) <= _SMALL:
-        until = NEVER
+        deadline = NEVER
     end = outcome_of(problem, outcome.moves)[1]
     costs = value_of(problem.cluster, mobility, outcome, end, prefer).costs
 
@@ -47,16 +47,16 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, until
             outcome = candidate
         return same
 
-    refused(list(_better_targets(mobility, outcome, end, until.fraction(0.5))), retarget, until)
+    refused(list(_better_targets(mobility, outcome, end, deadline.fraction(0.5))), retarget, deadline)
     return outcome
 
 
-def _better_targets(mobility: Mobility, outcome: Outcome, end: State, until: Deadline) -> Iterator[Bind]:
+def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: Deadline) -> Iterator[Bind]:
     cluster = end.cluster
     usable = ~free_nodes(cluster, mobility, end) | (mobility.goal in ("admit", "spread", "skew"))
     homes = {new: cluster.pods[old].initial_node for old, new in mobility.successors.items()}
     for pod, current in outcome.placed.items():
-        if until.expired:
+        if deadline.expired:
             return
         framework = framework_for(cluster, pod)
         allocations = dict(end.claims.allocations) if end.claims else {}

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 def one_at_a_time(
     problem: Problem,
     choose: NodeChoice = first,
-    until: Deadline = NEVER,
+    deadline: Deadline = NEVER,
     only: Sequence[int] | None = None,
 ) -> tuple[Move, ...]:
     """Empty nodes one by one, the least loaded first, as Karpenter's single-node consolidation does.
@@ -44,15 +44,19 @@ def one_at_a_time(
     state = problem.state.copy()
     moves: list[Move] = []
     open_nodes = ~free_nodes(problem.cluster, mobility, state)
-    taken: set[int] = set()
+    receiving: set[int] = set()
     if only is not None:
         open_nodes = ~np.isin(np.arange(len(open_nodes)), only)
-        taken.update(np.flatnonzero(open_nodes).tolist())
-    most = mobility.limit
+        receiving.update(np.flatnonzero(open_nodes).tolist())
+    moves_left = mobility.limit
     for node, pods in candidates(problem):
-        if until.expired:
+        if deadline.expired:
             break
-        if node in taken or len(pods) > most or (only is None and mobility.at_floor(node, open_nodes)):
+        if (
+            node in receiving
+            or len(pods) > moves_left
+            or (only is None and mobility.at_floor(node, open_nodes))
+        ):
             continue
         open_nodes[node] = False
         state, steps = try_moving(problem, state, pods, open_nodes, choose)
@@ -60,8 +64,8 @@ def one_at_a_time(
             open_nodes[node] = True
             continue
         moves += steps
-        most -= len(pods)
-        taken.update(step.node for step in steps if isinstance(step, Bind))
+        moves_left -= len(pods)
+        receiving.update(step.node for step in steps if isinstance(step, Bind))
     return tuple(moves)
 
 
@@ -75,9 +79,9 @@ def try_moving(
         map(devices.requests_devices, pods)
     ):  # a released claim cannot simply be restored
         trial = state.copy()
-        steps = emptied(problem, trial, pods, within, choose)
+        steps = move_in_batches(problem, trial, pods, within, choose)
         return (state if steps is None else trial), steps
-    if (steps := emptied(problem, state, pods, within, choose)) is None:
+    if (steps := move_in_batches(problem, state, pods, within, choose)) is None:
         for pod in reversed(pods):
             if state.node_of[successor := problem.mobility.successors[pod]] >= 0:
                 state.take_back(successor)
@@ -86,35 +90,35 @@ def try_moving(
     return state, steps
 
 
-def emptied(
+def move_in_batches(
     problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> list[Move] | None:
-    """Move some pods off a node, in batches that budgets allow; None if one fits nowhere.
+    """Move some pods off a node, in batches that PDBs allow; None if one fits nowhere.
 
     The state is changed.
     """
     mobility = problem.mobility
     assert mobility is not None
     moves: list[Move] = []
-    waiting = list(pods)
-    while waiting:
-        batch = mobility.rules.allowances.batch(state, waiting)
+    remaining = list(pods)
+    while remaining:
+        batch = mobility.rules.allowances.batch(state, remaining)
         if not batch:
             return None
-        gone = set(batch)
-        waiting = [i for i in waiting if i not in gone]
+        evicted = set(batch)
+        remaining = [i for i in remaining if i not in evicted]
         for i in batch:
             state.mark(i)
             state.remove(i)
             moves += [Mark(i), Leave(i)]
-        binds = rebound(problem, state, batch, within, choose)
+        binds = bind_replacements(problem, state, batch, within, choose)
         if len(binds) < len(batch):
             return None
         moves += binds
     return moves
 
 
-def rebound(
+def bind_replacements(
     problem: Problem, state: State, evicted: Iterable[int], within: Bools, choose: NodeChoice
 ) -> list[Bind]:
     """Bind the replacements of evicted pods as far as the move rules allow; the state is changed."""

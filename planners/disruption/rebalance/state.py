@@ -13,10 +13,10 @@ from ....solver.failures import contained
 from ....solver.plans.objective import end_state
 from ....solver.search.state import Decoded, SearchState
 from .assignment import balanced
-from .decoding import decode, outcome_of, replay_fault
+from .decoding import decode, outcome_of, replay_error
 from .order import greedy_order
 from .relaxation import MoveRelaxation
-from .value import value_of, waiting_levels
+from .value import pending_by_priority, value_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -56,35 +56,35 @@ class MoveState(SearchState):
         assert mobility is not None
         if name == tiers.FREE_NODES:
             return int((~mobility.kept).sum())
-        levels = waiting_levels(cluster, mobility).items()
-        most = {tiers.scheduled(level): number for level, number in levels}
-        return most.get(name, max_points(cluster) if name == tiers.SCORES else 0)
+        levels = pending_by_priority(cluster, mobility).items()
+        max_placed = {tiers.scheduled(level): number for level, number in levels}
+        return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Value a plan, and keep it if it is the best so far and passes the replay."""
         value = self.evaluate(outcome, end)
         if value.guarded and value.costs < self.incumbent.valuation.costs:
-            if fault := replay_fault(self.problem, outcome.moves):
+            if error := replay_error(self.problem, outcome.moves):
                 with contained():
-                    raise RuntimeError(f"a candidate plan failed its replay: {fault}")
-            value = replace(value, guarded=not fault)
+                    raise RuntimeError(f"a candidate plan failed its replay: {error}")
+            value = replace(value, guarded=not error)
             self.incumbent.offer(outcome, value)
             self.credit_plan(value.guarded)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; one without an order is excluded."""
-        found = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
-        value = self.offer(found.outcome, found.end)
-        if not found.whole:
-            if found.conflict is None:
+        decoded = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
+        value = self.offer(decoded.outcome, decoded.end)
+        if not decoded.is_complete:
+            if decoded.conflict is None:
                 return Decoded.FELL_SHORT
-            self.model.add_nogood(*found.conflict, solution)
+            self.model.add_nogood(*decoded.conflict, solution)
             return Decoded.EXCLUDED
         costs = {t.name: t.cost for t in value.tiers}
-        asked = [n for n in names if n in solution.goals]
-        promised = [self.incumbent.cost(n, solution.goals[n]) for n in asked]
-        attained = value.guarded and [costs[n] for n in asked] <= promised
+        modelled = [n for n in names if n in solution.goals]
+        expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
+        attained = value.guarded and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 
     def end_of_best(self) -> State:
@@ -92,7 +92,7 @@ class MoveState(SearchState):
         return outcome_of(self.problem, self.incumbent.best.moves)[1]
 
     def offer_placement(
-        self, leaving: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline
+        self, victims: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline
     ) -> None:
         """Order the moves of a heuristic's placement, and offer them if they replay.
 
@@ -100,12 +100,14 @@ class MoveState(SearchState):
         """
         problem, mobility = self.problem, self.problem.mobility
         assert mobility is not None
-        wanted = balanced(problem, leaving, counts)
-        if wanted is not None and len(wanted.leaving) <= mobility.limit and not deadline.expired:
-            order = greedy_order(problem, wanted)
-            outcome, end = outcome_of(problem, order.moves[: None if order.done else order.clean])
+        target = balanced(problem, victims, counts)
+        if target is not None and len(target.victims) <= mobility.limit and not deadline.expired:
+            order = greedy_order(problem, target)
+            outcome, end = outcome_of(
+                problem, order.moves[: None if order.is_complete else order.prefix_length]
+            )
             better = self.evaluate(outcome, end).costs < self.incumbent.valuation.costs
-            if better and not replay_fault(problem, outcome.moves):
+            if better and not replay_error(problem, outcome.moves):
                 self.offer(outcome, end)
 
     @property

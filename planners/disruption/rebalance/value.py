@@ -41,11 +41,11 @@ def value_of(
     end : State
         The final state of its steps.
     """
-    faults = faults_of_groups(cluster, outcome.placed, outcome.victims)
+    violations = faults_of_groups(cluster, outcome.placed, outcome.victims)
     return ObjectiveVector(
         tiers=tuple(_tiers(cluster, mobility, outcome, end, prefer)),
         violates={},
-        guarded=not any(True for _ in faults),
+        guarded=not any(True for _ in violations),
     )
 
 
@@ -54,19 +54,19 @@ def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     movers = {*mobility.successors, *mobility.successors.values()}
     if mobility.admits:
         movers.update(cluster.pending)
-    there = {int(end.node_of[i]) for i in movers} - {-1}
+    occupied = {int(end.node_of[i]) for i in movers} - {-1}
     free = ~mobility.kept
-    free[list(there)] = False
+    free[list(occupied)] = False
     prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
-    for nodes, most in mobility.floors:  # the cheapest empty nodes make up a group's minimum
-        free[sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))[most:]] = False
+    for nodes, max_freed in mobility.floors:  # the cheapest empty nodes make up a group's minimum
+        free[sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))[max_freed:]] = False
     return np.asarray(free)
 
 
-def waiting_levels(cluster: Cluster, mobility: Mobility) -> Counter[int]:
+def pending_by_priority(cluster: Cluster, mobility: Mobility) -> Counter[int]:
     """Priority -> the input's pending pods."""
-    made = frozenset(mobility.successors.values())
-    return Counter(cluster.pods[i].priority for i in cluster.pending if i not in made)
+    replacements = frozenset(mobility.successors.values())
+    return Counter(cluster.pods[i].priority for i in cluster.pending if i not in replacements)
 
 
 def _tiers(
@@ -74,10 +74,10 @@ def _tiers(
 ) -> Iterator[TierValue]:
     placed = outcome.placed
     if mobility.admits:
-        made = frozenset(mobility.successors.values())
-        came = Counter(cluster.pods[i].priority for i in placed if i not in made)
-        for level in sorted(waiting_levels(cluster, mobility), reverse=True):
-            yield TierValue(tiers.scheduled(level), "max", came[level])
+        replacements = frozenset(mobility.successors.values())
+        admitted = Counter(cluster.pods[i].priority for i in placed if i not in replacements)
+        for level in sorted(pending_by_priority(cluster, mobility), reverse=True):
+            yield TierValue(tiers.scheduled(level), "max", admitted[level])
     if mobility.goal == "admit":
         broken = excess(cluster, end, placed, fallen_back_constraints)
         yield TierValue(tiers.FALLBACK, "min", broken)

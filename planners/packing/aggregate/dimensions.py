@@ -78,7 +78,7 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
 
     Nodes that are not `existing` may be absent, or be bought many times.
     """
-    cluster, leavers = problem.cluster, movable_by_class(problem)
+    cluster, movable = problem.cluster, movable_by_class(problem)
     homes = np.array([victim.node for victim in problem.victims], dtype=np.int64)
     sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
 
@@ -91,11 +91,11 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
 
     total = np.full(cluster.n_nodes, sum(cls.size for cls in problem.classes))
     yield dimension(
-        total, [cls.index for cls in problem.classes], [v.index for each in leavers.values() for v in each]
+        total, [cls.index for cls in problem.classes], [v.index for each in movable.values() for v in each]
     )
     for classes, members, keyed in exclusive_classes(problem):
         if keyed.all() or not any((cls.mask & ~keyed).any() for cls in classes):
-            victims = (victim for cls in classes for victim in leavers.get(cls.index, ()))
+            victims = (victim for cls in classes for victim in movable.get(cls.index, ()))
             counted = [v.index for v in victims if members[cluster.unit_of[v.pod]]]
             yield dimension(~occupied_nodes(problem, members) * 1, [cls.index for cls in classes], counted)
     for cls, limits, counted in host_ceilings(problem, existing):

@@ -52,18 +52,18 @@ def _ceilings(
     problem: Problem, existing: Bools
 ) -> Iterator[tuple[SpreadGroup, PodClass, Ints, list[VictimClass], int]]:
     """Yield a constraint, a carrier class, each node's domain, the counted victims and the ceiling."""
-    leavers = movable_by_class(problem)
+    movable = movable_by_class(problem)
     for group in spread_groups(problem, hard_constraints):
         matching, domain_of = group.matching, np.where(group.eligible, group.domain_of, -1).astype(np.int64)
         domains = len(np.unique(domain_of[existing & (domain_of >= 0)]))
         if not domains or matching.fixed[~existing].any():
             continue
         counted = {v.index for v in matching.victims}
-        replaced = {v.index for cls in matching.classes for v in leavers.get(cls.index, ())}
+        replaced = {v.index for cls in matching.classes for v in movable.get(cls.index, ())}
         total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
         total += sum(problem.victims[v].size for v in counted - replaced)
         ceiling = (total - 1) // domains + group.constraint.max_skew
         for cls in problem.asking(names.POD_TOPOLOGY_SPREAD, group.counted_carriers):
-            victims = [v for v in leavers.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
+            victims = [v for v in movable.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
             if not (cls.mask & (domain_of < 0) & (group.domain_of >= 0)).any():
                 yield group, cls, domain_of, victims, ceiling

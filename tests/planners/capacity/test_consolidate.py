@@ -15,7 +15,7 @@ from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
-from kubestow.planners.capacity.consolidate.master import Master
+from kubestow.planners.capacity.consolidate.master import ConsolidationMaster
 from kubestow.planners.capacity.provision.owned import owned_nodes
 from kubestow.solver.backends.lexicographic import LexicographicResult
 
@@ -293,7 +293,9 @@ def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch
 
 @pytest.mark.parametrize("is_solved, status", [(True, "OPTIMAL"), (False, "FEASIBLE")])
 def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, status, monkeypatch):
-    monkeypatch.setattr(Master, "search", lambda *_: (LexicographicResult(infeasible=True), None))
+    monkeypatch.setattr(
+        ConsolidationMaster, "search", lambda *_: (LexicographicResult(infeasible=True), None)
+    )
 
     def methods(state, _):
         state.solved = [state.best_purchase] if is_solved else []

@@ -14,7 +14,7 @@ from support.oracle.exhaustive import best_plan
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.inputs.template import Template
-from kubestow.planners.capacity.fit import FIRST, FitOptions, fit
+from kubestow.planners.capacity.fit import FIRST_COPIES, FitOptions, fit
 from kubestow.planners.capacity.fit_gangs import are_plain
 
 EVICT = FitOptions(evict=True)
@@ -133,7 +133,7 @@ def test_the_next_copy_is_told_in_the_words_of_the_scheduler():
     found = fit(EMPTY, ONE, asked(), OPTIONS)
     assert found.optimal.next.message.startswith("0/2 nodes are available: 2 Insufficient cpu.")
     assert found.optimal.next.blocked_by == ("NodeResourcesFit",)
-    assert found.tried == FIRST
+    assert found.tried == FIRST_COPIES
 
 
 def test_greedy_places_fewer_where_a_pod_that_waits_takes_the_wrong_node():
@@ -161,7 +161,7 @@ def test_the_limits_of_a_search_hold_with_evictions():
 
 def test_no_bound_is_named_where_all_copies_that_were_tried_fit(monkeypatch):
     """Without a limit by the user the number tried says nothing of the number that fits."""
-    monkeypatch.setattr("kubestow.planners.capacity.fit.MOST_PODS", 4)
+    monkeypatch.setattr("kubestow.planners.capacity.fit.MAX_PODS", 4)
     found = fit(EMPTY, ONE, asked(), OPTIONS)
     assert (found.optimal.copies, found.optimal.bound, found.optimal.proven) == (4, None, False)
 

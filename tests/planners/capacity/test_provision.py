@@ -17,12 +17,12 @@ from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision
-from kubestow.planners.capacity.provision.order import Limits
+from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.relaxation import PurchaseRelaxation
 from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.supply import Supply
-from kubestow.planners.capacity.provision.trial import Market
+from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.solver.backends.lexicographic import LexicographicResult
 from kubestow.solver.deadline import NEVER, Deadline
@@ -162,7 +162,7 @@ def test_least_numbers_beyond_the_stock_are_told():
 
 def searched(round_):
     """Search a tiny round; return what was found and the market."""
-    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
     return search(market, round_.budget, Deadline.after(OPTIONS.time_limit), lambda words: None), market
 
 
@@ -177,7 +177,7 @@ def held(seed):
     found, market = searched(round_)
     assert found.best.objective == best
     assert list(found.bounds.values()) == [*found.best.placed, found.best.price, sum(found.best.counts)]
-    replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
+    replay(build_cluster(market.expanded(found.best.counts).snapshot), found.best.plan)
     assert all(trial.objective >= found.best.objective for trial in found.heuristics.values())
 
 
@@ -238,8 +238,8 @@ def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypa
     assert found.best.objective >= best
     assert no_bound_beyond(found.bounds, market, best)
     assert all(trial.objective >= found.best.objective for trial in found.heuristics.values())
-    assert Limits(market.catalogue, round_.budget).permit(found.best.counts)
-    replay(build_cluster(market.bought(found.best.counts).snapshot), found.best.plan)
+    assert PurchaseLimits(market.catalogue, round_.budget).permit(found.best.counts)
+    replay(build_cluster(market.expanded(found.best.counts).snapshot), found.best.plan)
 
 
 def no_bound_beyond(bounds, market, best):
@@ -256,10 +256,10 @@ def no_bound_beyond(bounds, market, best):
 
 def orders(market, budget, expander, monkeypatch):
     """Return an order by counters, and the one through the filters."""
-    samples, limits = sample(market), Limits(market.catalogue, budget)
+    samples, limits = sample(market), PurchaseLimits(market.catalogue, budget)
     estimator = estimate_module.Estimator(market, samples, limits)
     counted = estimator.order(expander)[0]
-    monkeypatch.setattr(estimate_module, "Tally", lambda *_: Filters(market, limits))
+    monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(market, limits))
     return counted, estimator.order(expander)[0]
 
 
@@ -267,7 +267,7 @@ def orders(market, budget, expander, monkeypatch):
 @pytest.mark.parametrize("seed", PLAIN)
 def test_orders_in_numbers_are_those_with_every_filter(seed, expander, monkeypatch):
     round_ = tiny_purchase(seed)
-    market = Market(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, changed_by)
     in_numbers, filtered = orders(market, round_.budget, expander, monkeypatch)
     assert in_numbers == filtered
 
@@ -281,7 +281,7 @@ def test_so_are_those_for_several_apps_over_three_zones(expander, monkeypatch):
     ]
     here = [node("here-a", zone="a", cpu="2"), node("here-b", zone="b", cpu="1")]
     offers = groups({**ZONES, "stock": {"a": 2}}, of("large", "5", 2.1, zones=["a", "b", "c"], max=4))
-    market = Market(cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(*here, *(app.times(5) for app in apps)), offers, OPTIONS, changed_by)
     in_numbers, filtered = orders(market, None, expander, monkeypatch)
     assert in_numbers == filtered
     assert sum(in_numbers) > 3
@@ -311,21 +311,21 @@ def test_the_bound_counts_a_host_port_that_different_workloads_share():
 
 def test_counters_know_anti_affinity(monkeypatch):
     snapshot = cluster(HALF.anti("hostname", {"app": "x"}).times(3))
-    market = Market(snapshot, groups(SMALL, LARGE), OPTIONS, changed_by)
+    market = ProvisioningProblem(snapshot, groups(SMALL, LARGE), OPTIONS, changed_by)
     assert orders(market, None, "price", monkeypatch) == ((3, 0), (3, 0))
 
 
 @pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
 def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
     monkeypatch.setattr(search_module, "_QUICK_TRIAL", quick)
-    market = Market(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, changed_by)
     found = search(market, None, Deadline.after(0), lambda words: None)
     assert [trial.placed for trial in found.heuristics.values()] == [(104,)] * compared
 
 
 def test_counters_know_pod_affinity(monkeypatch):
     together = ONE.affinity("hostname", {"app": "x"}).times(3)
-    market = Market(cluster(together), groups(SMALL), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(together), groups(SMALL), OPTIONS, changed_by)
     assert orders(market, None, "price", monkeypatch) == ((1,), (1,))
 
 
@@ -354,7 +354,7 @@ SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 
 
 def test_without_time_every_pod_still_gets_a_node():
-    market = Market(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, changed_by)
+    market = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, changed_by)
     found = search(market, None, Deadline.after(0), lambda words: None)
     assert (found.heuristics["price"].placed, found.best.placed, found.best.counts) == ((2,), (3,), (2,))
 
@@ -390,8 +390,8 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
 
 def relaxation(snapshot, catalogue):
     """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
-    market = Market(snapshot, catalogue, OPTIONS, changed_by)
-    supply = Supply(market, sample(market), Limits(catalogue, None))
+    market = ProvisioningProblem(snapshot, catalogue, OPTIONS, changed_by)
+    supply = Supply(market, sample(market), PurchaseLimits(catalogue, None))
     model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
     for name in model.goals:
         optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)

@@ -16,7 +16,7 @@ from kubestow.instances.what_if.apply import changed_by
 from kubestow.models.inputs.purchases import MILLION, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
 from kubestow.models.snapshot import Snapshot
-from kubestow.planners.capacity.provision.trial import Market, objective
+from kubestow.planners.capacity.provision.trial import ProvisioningProblem, objective
 from kubestow.solver.options import SolveOptions
 from support.builders.core import cluster, group, node, pod
 from support.builders.devices import DRIVER, claim, device_class, request
@@ -163,11 +163,11 @@ def purchases(round_, usable=None):
 
 def best_worth(round_):
     """Return the worth of the best purchase, by trying every plan of every one; None where there is none."""
-    market = Market(round_.snapshot, round_.catalogue, SolveOptions(), changed_by)
+    market = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), changed_by)
     best = None
     for counts in purchases(round_, market.catalogue):
         price, nodes = round_.catalogue.price(counts), sum(counts)
-        if best is not None and best <= objective(market.most, price, nodes):
+        if best is not None and best <= objective(market.max_placed, price, nodes):
             break
         snapshot = replace(market.stripped(counts).snapshot, limits=market.snapshot.limits)
         tiers = best_plan(build_cluster(snapshot)).tiers

@@ -1,10 +1,10 @@
-"""The autoscaler's first-fit decreasing through kube-scheduler's filters: the reference for `Tally`."""
+"""First-fit decreasing through kube-scheduler's filters: the reference for `FirstFitPacker`."""
 
 import numpy as np
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
-from kubestow.planners.capacity.provision.order import Option, decreasing
+from kubestow.planners.capacity.provision.order import ExpansionOption, decreasing
 from kubestow.simulation.first_fit import first_fit, waste
 
 
@@ -20,24 +20,27 @@ class Filters:
     def __init__(self, market, limits):
         self._market, self._limits = market, limits
 
-    def settle(self, counts, placed):
+    def place_on_nodes(self, counts, placed):
         """Place the pods that fit; return all placed pods and the remaining ones."""
         cluster, state = self._cluster(counts, placed)
         waiting = [i for i in cluster.pending if cluster.pods[i].key not in placed]
         left = first_fit(cluster, state, _decreasing(cluster, waiting), range(cluster.n_nodes))
         return _placed(cluster, state), [cluster.pods[i].key for i in left]
 
-    def tried(self, offer, counts, placed):
+    def expansion_option(self, offer, counts, placed):
         """Fill new nodes of an offer as long as each takes a pod."""
         now, taken, found = counts, dict[str, str](), None
-        while (more := self._limits.one_more([offer], now)) != now:
+        while (more := self._limits.with_one_node([offer], now)) != now:
             names = self._market.names(more)[offer][counts[offer] :]
             cluster, state = self._cluster(more, {**placed, **taken})
             rest = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
             if (left := first_fit(cluster, state, rest, [cluster.node_index[names[-1]]])) == rest:
                 break
             taken = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
-            now, found = more, Option(offer, more, len(names), taken, waste(cluster, state, set(names)))
+            now, found = (
+                more,
+                ExpansionOption(offer, more, len(names), taken, waste(cluster, state, set(names))),
+            )
             if not left:
                 break
         return found
@@ -47,7 +50,7 @@ class Filters:
 
     def _cluster(self, counts, placed):
         """Return the cluster with nodes bought, and pods on them."""
-        cluster = self._market.cluster_of(self._market.bought(counts))
+        cluster = self._market.cluster_of(self._market.expanded(counts))
         state = State.initial(cluster)
         for i in cluster.pending:
             node = placed.get(cluster.pods[i].key)

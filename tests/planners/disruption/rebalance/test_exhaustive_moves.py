@@ -13,7 +13,7 @@ from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.front import front
 from kubestow.planners.disruption.rebalance.priced_moves import PricedMoves
 from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
-from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
@@ -29,7 +29,7 @@ ROUNDS = [
 
 def drawn(seed, goal):
     """A round with what is asked of it: every third one limits the moves, every other one counts memory."""
-    wishes = MoveWishes(goal=goal, most=None if seed % 3 else 1, memory=seed % 2 == 0)
+    wishes = MoveRequest(goal=goal, most=None if seed % 3 else 1, memory=seed % 2 == 0)
     return moves_round(seed, waiting=goal == "admit"), wishes
 
 
@@ -66,7 +66,7 @@ def test_so_they_are_in_many_rounds(goal):
 @pytest.mark.parametrize("seed", range(1, 3))
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
 def test_every_point_of_the_front_is_that_of_the_exhaustive_search(goal, seed):
-    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveWishes(goal=goal)
+    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
     front = rebalance(snapshot, wishes, OPTIONS, frontier=True).front
     assert [point.max_moves for point in front] == list(range(len(front)))
     for point in front:
@@ -80,7 +80,7 @@ def test_every_point_of_the_front_is_that_of_the_exhaustive_search(goal, seed):
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
 def test_the_front_of_a_large_round_is_bounded(goal, seed):
     """There rules and relaxation take the place of a search for each number of moves."""
-    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveWishes(goal=goal)
+    snapshot, wishes = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
     found = move_round(snapshot, wishes)
     problem = build_problem(found.cluster, mobility=found.mobility)
     search = MoveSearch(problem, OPTIONS)
@@ -134,7 +134,7 @@ def test_spread_floors_exclude_no_plan(seed):
         random.choice([plain, *[spread] * 5]).named(f"p{k}").on(f"n{random.randrange(3)}")
         for k in range(random.randint(3, 4))
     ]
-    snapshot, wishes = cluster(*nodes, *pods), MoveWishes(goal="free-nodes")
+    snapshot, wishes = cluster(*nodes, *pods), MoveRequest(goal="free-nodes")
     found = move_round(snapshot, wishes)
     relaxation = MoveRelaxation(build_problem(found.cluster, mobility=found.mobility), ["freeNodes", "moves"])
     assert relaxation.solve("freeNodes", (), OPTIONS, NEVER).bound >= -exhaustive(snapshot, wishes)[0]
@@ -166,7 +166,7 @@ def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, 
 @pytest.mark.parametrize("seed", range(few_or_all(12, 200)))
 def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     """Without small models, the aggregate and node relaxations take part."""
-    snapshot, wishes = moves_round_with_devices(seed), MoveWishes(goal="admit")
+    snapshot, wishes = moves_round_with_devices(seed), MoveRequest(goal="admit")
     found = move_round(snapshot, wishes)
     problem, best = build_problem(found.cluster, mobility=found.mobility), exhaustive(snapshot, wishes)
     options = SolveOptions(time_limit=1.5, workers=1)

@@ -6,10 +6,10 @@ from support.generators.moves import moves_round
 from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_fault
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, replay_error
 from kubestow.planners.disruption.rebalance.local_search import FreeingSearch
 from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
-from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.value import free_nodes
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.solver.backends.lexicographic import LexicographicResult
@@ -19,7 +19,7 @@ from kubestow.solver.options import SolveOptions
 
 def search(snapshot, **wishes):
     """Return the free nodes and the moves of a replayed plan, and the bound on free nodes."""
-    round_ = move_round(snapshot, MoveWishes(goal="free-nodes", **wishes))
+    round_ = move_round(snapshot, MoveRequest(goal="free-nodes", **wishes))
     problem, until = build_problem(round_.cluster, mobility=round_.mobility), Deadline.after(600)
     if not problem.classes:
         pytest.skip("no pod can move")
@@ -27,7 +27,7 @@ def search(snapshot, **wishes):
     found = FreeingSearch(problem, relaxation, 0, until)
     found.selection.improve(8, until, displace=True)
     moves = found.plan(until)
-    assert not replay_fault(problem, moves)
+    assert not replay_error(problem, moves)
     outcome, end = outcome_of(problem, moves)
     free = free_nodes(round_.cluster, round_.mobility, end).sum()
     return free, len(outcome.victims), relaxation.solve("freeNodes", (), SolveOptions(workers=1), until).bound

@@ -5,14 +5,14 @@ from support.builders.core import cluster, node
 from support.builders.devices import claim, device_class, gpu, model, request, slice_on, template, user
 
 from kubestow.planners.disruption.rebalance import api
-from kubestow.planners.disruption.rebalance.round import MoveWishes
+from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 
 @pytest.mark.parametrize("heuristic", [True, False], ids=["heuristic", "CP-SAT"])
 def test_a_pod_gives_up_the_only_device_that_a_pending_pod_can_use(heuristic, monkeypatch):
     if not heuristic:
-        monkeypatch.setattr(api, "room_made", lambda problem, moves, until: moves)
+        monkeypatch.setattr(api, "admit_greedily", lambda problem, moves, until: moves)
     snapshot = cluster(
         node("n"),
         slice_on("n", gpu("old", model="t4"), gpu("new", model="h100")),
@@ -23,6 +23,6 @@ def test_a_pod_gives_up_the_only_device_that_a_pending_pod_can_use(heuristic, mo
         claim("wanted", request("r", model("h100"))),
         user("picky", "wanted"),
     )
-    best = api.rebalance(snapshot, MoveWishes(goal="admit"), SolveOptions(time_limit=60, workers=1)).optimal
+    best = api.rebalance(snapshot, MoveRequest(goal="admit"), SolveOptions(time_limit=60, workers=1)).optimal
     assert [(move.source, move.target) for move in best.moves] == [("n", "n")]
     assert ([binding.pod for binding in best.bindings], best.proven) == (["default/picky"], True)

@@ -8,7 +8,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveWishes
+from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
 WEB = pod("web").label(app="web").owned().req(cpu="1", memory="2Gi")
@@ -17,7 +17,7 @@ NODES = (node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="4"))
 
 
 def moved(*objects, goal="admit", most=None, memory=False, price="", frontier=False, seconds=60, **options):
-    wishes = MoveWishes(goal=goal, most=most, memory=memory, price=price, options=MoveOptions(**options))
+    wishes = MoveRequest(goal=goal, most=most, memory=memory, price=price, options=MoveOptions(**options))
     search = SolveOptions(time_limit=seconds, workers=1)
     return rebalance(cluster(*objects), wishes, search, frontier=frontier)
 
@@ -215,7 +215,7 @@ def test_preferences_are_goals(goal, gain):
 @pytest.mark.parametrize("seed", [19, 34])
 def test_claims_that_greedy_takes_devices_back_from_are_replayed(seed):
     """In these rounds kube-scheduler lets a pod in by deallocating a claim."""
-    found = rebalance(tiny_devices(seed), MoveWishes(goal="admit"), SolveOptions(time_limit=60, workers=1))
+    found = rebalance(tiny_devices(seed), MoveRequest(goal="admit"), SolveOptions(time_limit=60, workers=1))
     assert any(step.deallocate for step in found.heuristic.steps)
     assert found.optimal.tiers[0].value >= found.heuristic.tiers[0].value
 

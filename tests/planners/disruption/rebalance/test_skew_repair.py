@@ -9,7 +9,7 @@ from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveWishes, move_round
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.skew_repair import SkewBounds
 from kubestow.solver.options import SolveOptions
 
@@ -24,7 +24,7 @@ def replicas(app, homes, *keys, **rule):
 
 
 def repaired(*objects, **wishes):
-    answer = rebalance(cluster(*objects), MoveWishes(goal="skew", **wishes), OPTIONS)
+    answer = rebalance(cluster(*objects), MoveRequest(goal="skew", **wishes), OPTIONS)
     assert answer.optimal.proven
     return answer.heuristic.tiers[0].value, *(tier.value for tier in answer.optimal.tiers)
 
@@ -52,7 +52,7 @@ def test_a_large_cluster_is_repaired_and_proven_without_a_model():
     nodes = [node(f"{zone}{k}", zone=zone, cpu="32") for zone in "abc" for k in range(20)]
     homes = [[f"{zone}{(app + k) % 20}" for zone in "ab" for k in range(3)] for app in range(60)]
     pods = [each for app in range(60) for each in replicas(f"app{app}", homes[app], "zone", "hostname")]
-    answer = rebalance(cluster(*nodes, *pods), MoveWishes(goal="skew"), OPTIONS)
+    answer = rebalance(cluster(*nodes, *pods), MoveRequest(goal="skew"), OPTIONS)
     assert [(tier.value, tier.proven) for tier in answer.optimal.tiers] == [(0, True), (120, True)]
     assert answer.stats.variables == 0
 
@@ -69,7 +69,7 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
         pods += replicas(app, homes, *keys, min_domains=random.choice([None, None, 3]))
     if random.random() < 0.4:
         pods.append(pod("bare").label(app="x").on(f"n{random.randrange(3)}"))
-    snapshot, wishes = cluster(*nodes, *pods), MoveWishes(goal="skew", most=random.choice([None, None, 1]))
+    snapshot, wishes = cluster(*nodes, *pods), MoveRequest(goal="skew", most=random.choice([None, None, 1]))
     round_ = move_round(snapshot, wishes)
     skew, moves = best_moves(round_.cluster, round_.mobility.successors, "skew", most=wishes.most).costs
     assert repaired(*nodes, *pods, most=wishes.most)[1:] == (skew, moves)
