@@ -47,6 +47,7 @@ MOVED: Final[dict[str, str]] = {
     "planners.disruption.rebalance.sums": "planners.disruption.rebalance.relaxation",
     "planners.disruption.rebalance.spread_floors": "planners.packing.aggregate.spread",
     "planners.capacity.provision.proposals": "planners.capacity.joint_search",
+    "solver.decomposition.news": "solver.decomposition.progress",
     "solver.provision.climb": "solver.backends.lexicographic",
     "solver.bounds.lp": "solver.backends.lp",
     "solver.model.interrupts": "solver.backends.interrupts",
@@ -366,8 +367,8 @@ RENAMED: Final[dict[str, str]] = {
     "simulation.engine:TIME_EVENTS_EVERY": "framework.queue.scheduling_queue:TIME_EVENTS_EVERY",
     "simulation.world:Listener": "simulation.listeners:Listener",
     "solver.decomposition.engine:Engine": "solver.decomposition.base:Engine",
-    "solver.decomposition:LEAST": "solver.decomposition.search:LEAST",
-    "solver.decomposition:MOST": "solver.decomposition.search:MOST",
+    "solver.decomposition:LEAST": "solver.decomposition.search:MIN_PART_WEIGHT",
+    "solver.decomposition:MOST": "solver.decomposition.search:MAX_PARTS",
     "solver.decomposition:restrict": "solver.decomposition.outcomes:restrict",
     "solver.decomposition:search_round": "solver.decomposition.search:search_round",
     "solver.decomposition:unite": "solver.decomposition.outcomes:unite",
@@ -379,7 +380,7 @@ RENAMED: Final[dict[str, str]] = {
     "solver.model:SearchResult": "solver.model.round_model:SearchResult",
     "solver.model:WEIGHT_LIMIT": "solver.model.round_model:WEIGHT_LIMIT",
     "solver.model:WeightedSum": "solver.model.round_model:WeightedSum",
-    "solver.model:together": "solver.model.round_model:together",
+    "solver.model:together": "solver.model.round_model:combinable_tiers",
     "solver.model:weighted_range": "solver.model.round_model:weighted_range",
     "solver.model:weights": "solver.model.round_model:weights",
     "solver.ordering.greedy_order:QuickSequence": "GreedyOrder",
@@ -404,7 +405,7 @@ RENAMED: Final[dict[str, str]] = {
     "studies.durable:write": "models.output_file:write_file",
     "studies.durable:sweep": "models.output_file:remove_drafts",
     "studies.results:Answer": "CaseResults",
-    "solver.search:Search": "solver.search.tier_search:Search",
+    "solver.search:Search": "solver.search.tier_search:RoundSearch",
 }
 """`module:OldName` to `NewName`, or to `other.module:Name` if the name left the module.
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ..models.conditions import conditions_of
 from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
-from ..solver.failures import so_far
+from ..solver.failures import collected_notes
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -20,7 +20,9 @@ D = TypeVar("D", bound=DocumentModel)
 def noted(document: D, notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()) -> D:
     """Return a document with the given notes and conditions, its own and those of every plan in it."""
     plans = [part for part in _parts(document) if isinstance(part, Plan)]
-    merged = dict.fromkeys((*notes, *document.notes, *(n for plan in plans for n in plan.notes), *so_far()))
+    merged = dict.fromkeys(
+        (*notes, *document.notes, *(n for plan in plans for n in plan.notes), *collected_notes())
+    )
     pods: dict[str, dict[str, None]] = {}
     for item in (*conditions, *document.conditions, *(c for plan in plans for c in plan.conditions)):
         pods.setdefault(item.cause, {}).update(dict.fromkeys(item.pods))
@@ -33,7 +35,7 @@ def noted_dict(
 ) -> dict[str, Any]:
     """Add the input's notes, conditions and the format version to a document that has no model."""
     parts = {
-        "notes": list(dict.fromkeys((*notes, *document.get("notes", ()), *so_far()))),
+        "notes": list(dict.fromkeys((*notes, *document.get("notes", ()), *collected_notes()))),
         "conditions": [item.model_dump(mode="json") for item in conditions],
     }
     return versioned(document) | {name: part for name, part in parts.items() if part}

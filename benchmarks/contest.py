@@ -172,7 +172,7 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
     from kubestow.framework.build import build_cluster
     from kubestow.solver.ordering.sequencer import Sequencer
     from kubestow.solver.plans.nominations import derive_nominations
-    from kubestow.solver.plans.objective import valuate
+    from kubestow.solver.plans.objective import evaluate_outcome
     from kubestow.solver.plans.replay import inadmissible
 
     problem = build_problem(build_cluster(snapshot))
@@ -188,8 +188,8 @@ def _rival(way: str, snapshot: Snapshot, seconds: float, workers: int) -> dict[s
         return {**told, "note": "its solution has no admissible order"}
     outcome = derive_nominations(cluster, problem.state, found.moves, answer.assignment.allocations)
     fault = next(iter(inadmissible(cluster, outcome.moves)), None)
-    value = valuate(cluster, outcome)
-    if fault is not None or not value.guarded:
+    value = evaluate_outcome(cluster, outcome)
+    if fault is not None or not value.within_limits:
         return {**told, "note": f"no plan: {fault or 'a guarded victim violates its PDB'}"}
     return {
         **told,

@@ -12,7 +12,7 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.api import WORDS, load_solver, solve
+from kubestow.solver.api import BUILDING_PHASE, load_solver, solve
 from kubestow.solver.options import SolveOptions
 
 from .openb import TRACE
@@ -45,12 +45,12 @@ def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
     begin, worked = time.monotonic(), _processor()
     plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch=watch)
     end = time.monotonic()
-    searched = next(times[phase] for phase in (*times, WORDS) if phase in (SEARCH, WORDS))
+    searched = next(times[phase] for phase in (*times, BUILDING_PHASE) if phase in (SEARCH, BUILDING_PHASE))
     return {
         "nodes": len(snapshot.nodes),
         "pods": len(snapshot.pods),
         "greedy": searched - begin,
-        "words": end - times[WORDS],
+        "words": end - times[BUILDING_PHASE],
         "over": end - begin - seconds,
         "processor": _processor() - worked,
         "status": plan.status,

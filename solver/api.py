@@ -25,11 +25,11 @@ from .backends.interrupts import run_to_the_end
 from .deadline import Deadline, monotonic
 from .failures import collected, contained
 from .options import ProgressCallback, SolveOptions
-from .ordering.honouring import honoured_first
+from .ordering.honouring import compliant_victims_first
 from .plans.document import build_plan
-from .plans.effort import Spent, seconds_to_finish
+from .plans.effort import Duration, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome
-from .plans.objective import valuate
+from .plans.objective import evaluate_outcome
 from .plans.outcome import SolvedRound
 from .plans.replay import replay
 from .record import progress_of
@@ -175,14 +175,14 @@ def load_solver() -> None:
 
 
 #: The phase that builds the plan document, before the replay.
-WORDS: Final = "building the plan: pods"
+BUILDING_PHASE: Final = "building the plan: pods"
 
 # The largest share of the time limit that is reserved for building and replaying the plan.
-_MOST_RESERVED: Final = 0.5
+_MAX_RESERVED_SHARE: Final = 0.5
 
 # The most of the time limit that is reserved for the final passes, and the seconds that they always get.
 _POLISH_SHARE: Final = 0.1
-_LEAST_POLISH: Final = 0.1
+_MIN_POLISH_SECONDS: Final = 0.1
 # Seconds after which they are aborted, if less time is left; needless evictions are worth that wait.
 _REPRIEVE_GRACE: Final = 1.0
 # Seconds that they may take beyond a quarter of the time of the greedy baseline.
@@ -209,7 +209,7 @@ class _Round:
         self,
         snapshot: Snapshot,
         options: SolveOptions,
-        watch: ProgressListener,
+        listener: ProgressListener,
         waited: float,
         after: SolvedRound | None = None,
         like: Cluster | None = None,
@@ -218,15 +218,15 @@ class _Round:
     ) -> None:
         self._options = options
         self._after = after
-        self._watch = watch
+        self._listener = listener
         self._waited = waited
         self._start = monotonic()
-        begin = Spent.now()
+        begin = Duration.now()
         self._interrupted = False
         self._reserved = 0.0
         self._finishing: float | None = None
         snapshot = options.applied_to(snapshot)
-        self._cluster = build_cluster(snapshot, watch, like=like if after is None else after.cluster)
+        self._cluster = build_cluster(snapshot, listener, like=like if after is None else after.cluster)
         require_supported(self._cluster)
         self._local: LocalSearch | None = None
         try:
@@ -234,8 +234,8 @@ class _Round:
                 from .decomposition.head_start import start_local_search
 
                 with collected(), contained():  # the search proper meets the same error, and reports it
-                    self._local = start_local_search(self._cluster, options, self._start, watch)
-            self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, watch)
+                    self._local = start_local_search(self._cluster, options, self._start, listener)
+            self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
         except BaseException:
             self.__exit__()
             raise
@@ -250,32 +250,32 @@ class _Round:
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        begin = monotonic() - self._spent.clock
+        begin = monotonic() - self._spent.wall
         stats = Stats(verified=True, admissible=self._greedy.admissible)
         return self._finished(self._greedy, self._greedy_value, None, "greedy", stats, begin)
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
         with collected() as errors, self._limited():
-            found = self._polished(self._search(progress, known))
-        best, value, bounds = found.best, found.valuation, found.bounds
+            result = self._polished(self._search(progress, known))
+        best, value, bounds = result.best, result.valuation, result.bounds
         if not self._greedy.admissible and self._greedy_value.costs < value.costs:
             bounds = _bounds_of_greedy(bounds, value, self._greedy_value)
             best, value = self._greedy, self._greedy_value
         stats = Stats(
-            variables=found.variables,
-            constraints=found.constraints,
+            variables=result.variables,
+            constraints=result.constraints,
             verified=True,
             admissible=best.admissible,
-            interrupted=found.interrupted,
-            progress=found.points if self._options.work_limit is None else (),
-            methods=found.methods,
+            interrupted=result.interrupted,
+            progress=result.points if self._options.work_limit is None else (),
+            methods=result.methods,
         )
         solved = self._finished(best, value, bounds, "optimal", stats, self._start)
         if self._options.certifier and not solved.plan.stats.interrupted:
-            with collected() as more, contained():
+            with collected() as certificate_errors, contained():
                 solved = replace(solved, plan=self._certified(solved.plan, self._options.certifier))
-            errors += more
+            errors += certificate_errors
         notes = (*solved.plan.notes, *errors, *self._overrun_notes())
         return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
 
@@ -284,7 +284,7 @@ class _Round:
         limit, seconds = self._options.time_limit, monotonic() - self._start
         if self._options.work_limit is not None or seconds <= (1 + _LATE_SHARE) * limit + _LATE_SECONDS:
             return []
-        greedy, finishing = self._spent.clock, self._finishing or 0.0
+        greedy, finishing = self._spent.wall, self._finishing or 0.0
         return [
             f"the time limit of {limit:g} s was exceeded: indexing and greedy took {greedy:.1f} s, "
             f"the search {seconds - greedy - finishing:.1f} s, and building and replaying the plan "
@@ -308,45 +308,45 @@ class _Round:
 
     def _certified(self, plan: Plan, certifier: Certifier) -> Plan:
         """Add the certificates that are found in a short time."""
-        begin, interrupted, found = monotonic(), False, []
+        begin, interrupted, certificates = monotonic(), False, []
         with self._limited():
             limit, spent = self._options.time_limit, monotonic() - self._start
             seconds = min(max(_CERTIFY_SECONDS, spent / 4), max(limit - spent, _CERTIFY_SHARE * limit))
             if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
                 return plan
             try:
-                found = list(certifier(self._cluster, plan, Deadline.after(seconds)))
+                certificates = list(certifier(self._cluster, plan, Deadline.after(seconds)))
             except KeyboardInterrupt:
                 interrupted = True
         wall = round(plan.stats.wall_seconds + monotonic() - begin, 3)
         stats = plan.stats.model_copy(update={"wall_seconds": wall, "interrupted": interrupted})
-        return plan.model_copy(update={"certificates": tuple(found), "stats": stats})
+        return plan.model_copy(update={"certificates": tuple(certificates), "stats": stats})
 
-    def _polished(self, found: RoundResult) -> RoundResult:
+    def _polished(self, result: RoundResult) -> RoundResult:
         """Run the final passes. Ctrl-C waits for them, unless it comes twice."""
         from .polish.finishing import polished
 
         options = self._options
-        left = self._start + options.time_limit - self._reserved - monotonic()
-        seconds = max(_LEAST_POLISH, min(left, 2 * _POLISH_SHARE * options.time_limit))
+        remaining = self._start + options.time_limit - self._reserved - monotonic()
+        seconds = max(_MIN_POLISH_SECONDS, min(remaining, 2 * _POLISH_SHARE * options.time_limit))
         if not metered():  # a round that was proven early should not wait long for this
-            seconds = min(seconds, _QUICK_POLISH + self._spent.clock / 4)
-        deadline = Deadline.after(0 if found.interrupted or options.tiers is not None else seconds)
-        end = Deadline.after(max(left, _REPRIEVE_GRACE))
+            seconds = min(seconds, _QUICK_POLISH + self._spent.wall / 4)
+        deadline = Deadline.after(0 if result.interrupted or options.tiers is not None else seconds)
+        end = Deadline.after(max(remaining, _REPRIEVE_GRACE))
         try:
             with end.enforced():
-                found, interrupted = run_to_the_end(
-                    lambda: polished(self._cluster, found, self._greedy.placed, options.prefer, deadline)
+                result, interrupted = run_to_the_end(
+                    lambda: polished(self._cluster, result, self._greedy.placed, options.prefer, deadline)
                 )
         except KeyboardInterrupt:
             raise Unreplayed from None
-        return replace(found, interrupted=found.interrupted or interrupted)
+        return replace(result, interrupted=result.interrupted or interrupted)
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the time reserved for building the plan is left."""
         cluster, candidate = self._cluster, self._greedy
         if known is not None and (
-            valuate(cluster, known, self._options.prefer).costs < self._greedy_value.costs
+            evaluate_outcome(cluster, known, self._options.prefer).costs < self._greedy_value.costs
         ):
             candidate = known
         try:
@@ -363,7 +363,7 @@ class _Round:
                         options,
                         progress,
                         self._start,
-                        watch=self._watch,
+                        listener=self._listener,
                         warm_start=self._warm_start(),
                         local=self._local,
                     )
@@ -387,8 +387,8 @@ class _Round:
         if monotonic() - self._start >= limit:
             return _INSTANT
         certifying = min(_CERTIFY_SHARE * limit, _CERTIFY_SECONDS) if self._options.certifier else 0.0
-        self._reserved = min(self._reserve(), _MOST_RESERVED * limit)
-        polishing = min(_POLISH_SHARE * limit, self._reserved + self._spent.clock)
+        self._reserved = min(self._reserve(), _MAX_RESERVED_SHARE * limit)
+        polishing = min(_POLISH_SHARE * limit, self._reserved + self._spent.wall)
         return limit - self._reserved - polishing - certifying
 
     def _reserve(self) -> float:
@@ -413,14 +413,16 @@ class _Round:
         begin = monotonic()
 
         def finish() -> tuple[Plan, Outcome, State]:
-            self._watch(WORDS)
+            self._listener(BUILDING_PHASE)
             best, valuation = outcome, value
             if scheduler == "optimal" and best.admissible:
-                best, valuation = honoured_first(self._cluster, best, valuation, self._options.prefer)
+                best, valuation = compliant_victims_first(
+                    self._cluster, best, valuation, self._options.prefer
+                )
             plan = build_plan(self._cluster, best, valuation, bounds, scheduler, stats)
-            return plan, best, replay(self._cluster, plan, self._options.prefer, self._watch)
+            return plan, best, replay(self._cluster, plan, self._options.prefer, self._listener)
 
-        with collection_paused():  # a full one takes as long as the words
+        with collection_paused():  # a full garbage collection costs as much as building the plan
             try:
                 (plan, best, end), interrupted = run_to_the_end(finish)
             except KeyboardInterrupt:
@@ -438,7 +440,7 @@ class _Round:
 
 
 def _bounds_of_greedy(
-    bounds: Mapping[str, tuple[int, bool]], ours: ObjectiveVector, theirs: ObjectiveVector
+    bounds: Mapping[str, tuple[int, bool]], best: ObjectiveVector, greedy: ObjectiveVector
 ) -> dict[str, tuple[int, bool]]:
     """Return the bounds for an inadmissible greedy outcome that beats every admissible plan found.
 
@@ -447,16 +449,18 @@ def _bounds_of_greedy(
     it: each is valid for every plan that is at least as good as ours in the higher tiers, as greedy's is.
     """
     merged: dict[str, tuple[int, bool]] = {}
-    differs = alone = False
-    for mine, other in zip(ours.tiers, theirs.tiers, strict=True):
-        bound, proven = bounds[mine.name]
-        if not differs and mine.cost != other.cost:
-            differs, alone = True, proven
-        if alone:
-            merged[mine.name] = (other.value, True)
+    differs = is_optimal = False
+    for best_tier, greedy_tier in zip(best.tiers, greedy.tiers, strict=True):
+        bound, proven = bounds[best_tier.name]
+        if not differs and best_tier.cost != greedy_tier.cost:
+            differs, is_optimal = True, proven
+        if is_optimal:
+            merged[best_tier.name] = (greedy_tier.value, True)
         elif differs:
-            loose = max(bound, other.value) if other.sense == "max" else min(bound, other.value)
-            merged[mine.name] = (loose, loose == other.value)
+            loose = (
+                max(bound, greedy_tier.value) if greedy_tier.sense == "max" else min(bound, greedy_tier.value)
+            )
+            merged[best_tier.name] = (loose, loose == greedy_tier.value)
         else:
-            merged[mine.name] = (bound, proven)
+            merged[best_tier.name] = (bound, proven)
     return merged

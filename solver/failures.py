@@ -32,7 +32,7 @@ def collected() -> Iterator[list[str]]:
         _collectors.reset(token)
 
 
-def so_far() -> list[str]:
+def collected_notes() -> list[str]:
     """Return the notes of the innermost open collector."""
     return [note for collector in _collectors.get()[-1:] for note in collector]
 

@@ -27,7 +27,7 @@ ENGINES = ("local", "dask")
 
 
 # CP-SAT refuses more threads than this.
-MOST_WORKERS = 10_000
+MAX_WORKERS = 10_000
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -81,8 +81,8 @@ class SolveOptions:
             raise KubestowError(f"--work-limit: {self.work_limit} is not a positive number")
         if self.workers < 1:
             raise KubestowError(f"--workers: {self.workers} is not a positive number")
-        if self.workers > MOST_WORKERS:
-            raise KubestowError(f"--workers: {self.workers} is more than {MOST_WORKERS}")
+        if self.workers > MAX_WORKERS:
+            raise KubestowError(f"--workers: {self.workers} is more than {MAX_WORKERS}")
         if not 0 <= self.seed < 2**31:
             raise KubestowError(f"--seed: {self.seed} is not between 0 and {2**31 - 1}")
         if self.prefer not in PREFERENCES:

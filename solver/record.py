@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ..models.plan import Tier
 
-MOST_POINTS: Final = 64
+MAX_POINTS: Final = 64
 """Maximum number of points per tier in a plan."""
 
 
@@ -25,26 +25,26 @@ class Record:
         self._clock = clock
         self._points: dict[str, list[SearchPoint]] = defaultdict(list)
 
-    def note(self, known: Mapping[str, tuple[int, int | None]]) -> None:
+    def note(self, values: Mapping[str, tuple[int, int | None]]) -> None:
         """Add a point, with one timestamp, for each tier whose value or bound changed."""
         seconds = round(self._clock() - self._start, 3)
-        for tier, (value, bound) in known.items():
-            found = self._points[tier]
-            if not found or (found[-1].value, found[-1].bound) != (value, bound):
-                found.append(SearchPoint(seconds=seconds, tier=tier, value=value, bound=bound))
+        for tier, (value, bound) in values.items():
+            points = self._points[tier]
+            if not points or (points[-1].value, points[-1].bound) != (value, bound):
+                points.append(SearchPoint(seconds=seconds, tier=tier, value=value, bound=bound))
 
     def points(self) -> tuple[SearchPoint, ...]:
         """Return the thinned points, tier by tier."""
-        return tuple(point for found in self._points.values() for point in thinned(found))
+        return tuple(point for points in self._points.values() for point in thinned(points))
 
 
-def thinned(points: Sequence[SearchPoint], most: int = MOST_POINTS) -> list[SearchPoint]:
-    """Keep at most `most` points: the first, and the last in each of `most` - 1 equal time slices."""
-    if len(points) <= most:
+def thinned(points: Sequence[SearchPoint], max_points: int = MAX_POINTS) -> list[SearchPoint]:
+    """Keep at most `max_points`: the first point, and the last one in each of some equal time slices."""
+    if len(points) <= max_points:
         return list(points)
     first, *others = points
-    width = (points[-1].seconds - first.seconds) / (most - 1) or 1.0
-    slices = {min(most - 2, int((point.seconds - first.seconds) / width)): point for point in others}
+    width = (points[-1].seconds - first.seconds) / (max_points - 1) or 1.0
+    slices = {min(max_points - 2, int((point.seconds - first.seconds) / width)): point for point in others}
     return [first, *slices.values()]
 
 
@@ -58,16 +58,16 @@ def progress_of(
     by_tier: dict[str, list[SearchPoint]] = defaultdict(list)
     for point in points:
         by_tier[point.tier].append(point)
-    kept: list[SearchPoint] = []
+    history: list[SearchPoint] = []
     for tier in tiers:
-        found = by_tier[tier.name]
-        if not found:
+        tier_points = by_tier[tier.name]
+        if not tier_points:
             continue
-        end = max(round(seconds, 3), found[-1].seconds)
+        end = max(round(seconds, 3), tier_points[-1].seconds)
         last = SearchPoint(seconds=end, tier=tier.name, value=tier.value, bound=tier.bound)
-        if last != found[-1]:
-            found.append(last)
-        known = {(point.value, point.bound) for point in found}
-        if len(known) > 1 or tier.value != tier.bound:
-            kept += thinned(found)
-    return tuple(sorted(kept, key=lambda point: point.seconds))
+        if last != tier_points[-1]:
+            tier_points.append(last)
+        distinct = {(point.value, point.bound) for point in tier_points}
+        if len(distinct) > 1 or tier.value != tier.bound:
+            history += thinned(tier_points)
+    return tuple(sorted(history, key=lambda point: point.seconds))

@@ -70,7 +70,7 @@ def start_from(before: SolvedRound, cluster: Cluster) -> Outcome | None:
     if not any(isinstance(move, Bind) for move in moves):
         return None
     keys = frozenset(claim_keys(cluster))
-    chosen = {key: found for key, found in before.outcome.allocations.items() if key in keys}
+    chosen = {key: allocation for key, allocation in before.outcome.allocations.items() if key in keys}
     return Outcome(moves=tuple(moves), allocations=chosen, admissible=False)
 
 
@@ -112,30 +112,30 @@ def _cost(tier: Tier) -> int:
 
 def is_restriction(cluster: Cluster, of: Cluster) -> bool:
     """Whether a round equals another except for the removal of pending pods outside groups."""
-    mine, theirs = cluster.snapshot, of.snapshot
+    snapshot, earlier = cluster.snapshot, of.snapshot
     if any(
-        getattr(mine, item.name) is not getattr(theirs, item.name)
-        and getattr(mine, item.name) != getattr(theirs, item.name)
+        getattr(snapshot, item.name) is not getattr(earlier, item.name)
+        and getattr(snapshot, item.name) != getattr(earlier, item.name)
         for item in fields(Snapshot)
         if item.name not in _MAY_DIFFER
     ):
         return False
-    if mine.now != theirs.now and _watches_clock(theirs):
+    if snapshot.now != earlier.now and _depends_on_time(earlier):
         return False
-    waiting, waited = frozenset(cluster.pending), frozenset(of.pending)
-    if len(of.pods) - len(cluster.pods) != len(waited) - len(waiting):
+    pending, was_pending = frozenset(cluster.pending), frozenset(of.pending)
+    if len(of.pods) - len(cluster.pods) != len(was_pending) - len(pending):
         return False
-    if len(waiting) < len(waited) and (groups(of) or cluster.levels != of.levels):
+    if len(pending) < len(was_pending) and (groups(of) or cluster.levels != of.levels):
         return False
     for info in cluster.pods:
-        there = of.pod_index.get(info.key)
-        if there is None or (info.index in waiting) != (there in waited):
+        earlier_index = of.pod_index.get(info.key)
+        if earlier_index is None or (info.index in pending) != (earlier_index in was_pending):
             return False
-        if not _equivalent(info, of.pods[there], runs=info.index not in waiting):
+        if not _equivalent(info, of.pods[earlier_index], runs=info.index not in pending):
             return False
         # A terminating pod becomes stuck as time passes.
         if info.initial_node >= 0 and (
-            min_preemptor_priority(cluster, info.index) != min_preemptor_priority(of, there)
+            min_preemptor_priority(cluster, info.index) != min_preemptor_priority(of, earlier_index)
         ):
             return False
     return True
@@ -145,7 +145,7 @@ _MAY_DIFFER: Final = ("name", "now", "pods")
 """The name is irrelevant; the time and the pods are compared separately."""
 
 
-def _watches_clock(snapshot: Snapshot) -> bool:
+def _depends_on_time(snapshot: Snapshot) -> bool:
     """Whether device or eviction deadlines depend on the time, which `PodInfo` does not capture."""
     budgets = snapshot.pod_disruption_budgets
     return bool(snapshot.resource_claims) or any(budget.status.disrupted_pods for budget in budgets)
@@ -157,8 +157,8 @@ def _equivalent(one: PodInfo, other: PodInfo, *, runs: bool) -> bool:
         return False
     if runs:
         return one.pod is other.pod and one.start == other.start
-    mine, theirs = one.pod, other.pod
-    return mine is theirs or _unconditioned(mine) == _unconditioned(theirs)
+    pod, other_pod = one.pod, other.pod
+    return pod is other_pod or _unconditioned(pod) == _unconditioned(other_pod)
 
 
 def _unconditioned(pod: Pod) -> Pod:

@@ -60,7 +60,7 @@ def study(
     interrupted = False
     load_solver()
     try:
-        with engine_for(options, max(1, len(waiting)), apart=True) as engine:
+        with engine_for(options, max(1, len(waiting)), isolated=True) as engine:
             threads = max(1, options.workers // max(1, min(engine.slots, len(waiting))))
             each = replace(options, workers=threads, engine="local", dask=None)
             pieces = _waiting(waiting.values(), done, stopped)

@@ -106,7 +106,7 @@ def execute(
         listener.started(sent[number])
 
     try:
-        with engine_for(options, max(1, len(waiting)), apart=True) as engine:
+        with engine_for(options, max(1, len(waiting)), isolated=True) as engine:
             for number, result in engine.run(work, None, pieces(), on_update):
                 run = sent[number]
                 solved: Solved = failed(run, str(result.error)) if isinstance(result, Lost) else result

@@ -106,5 +106,5 @@ def _with_gangs(
     nodes = {move.pod: move.node for move in moves if isinstance(move, Bind)}
     victims = dict.fromkeys(move.pod for move in moves if isinstance(move, Leave))
     outcome = Outcome(tuple(moves), nodes, {}, victims, solved.outcome.allocations, admissible=True)
-    error = follow(cluster, moves, outcome.allocations).fault or next(inadmissible(cluster, moves), "")
+    error = follow(cluster, moves, outcome.allocations).error or next(inadmissible(cluster, moves), "")
     return None if error else outcome

@@ -91,7 +91,7 @@ class JointModel(Method):
         """Whether the model is small, and has had no turn."""
         return not self.state.tally(self.name).turns and self._size() <= _FEW_PAIRS
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a good share of the time: a turn does not continue the previous one."""
         size = self._size()
         return (0.1 * self.state.options.time_limit if size <= _FEW_PAIRS else 0) + 1 + 2e-4 * size

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...framework.build import build_cluster
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
-from ...solver.plans.device_allocations import chosen_devices, written
-from ...solver.plans.objective import valuate
+from ...solver.plans.device_allocations import allocation_documents, chosen_devices
+from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, outcome_of
 from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
 from ..diagnosis.why.reasons import lifted, reasons_of
@@ -229,13 +229,15 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
 def _fault_of_steps(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     """Return the fault in the steps, which must place one of the pods in question, if there are any."""
     outcome = _outcome(cluster, evidence)
-    if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(written(outcome.allocations)):
+    if sorted(evidence["allocations"], key=lambda item: item["claim"]) != list(
+        allocation_documents(outcome.allocations)
+    ):
         return "allocations do not match the input's devices or the steps"
     run = follow(cluster, outcome.moves, outcome.allocations)
-    fault = run.fault or next(inadmissible(cluster, outcome.moves), "")
+    fault = run.error or next(inadmissible(cluster, outcome.moves), "")
     if not fault and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
         return "the steps do not place it"
-    if not fault and not valuate(cluster, outcome).guarded:
+    if not fault and not evaluate_outcome(cluster, outcome).within_limits:
         return "a guarded victim violates its PDB"
     return fault or (_fault_of_summary(cluster, outcome, evidence) if cluster.asked else "")
 

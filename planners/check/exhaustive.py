@@ -16,7 +16,7 @@ from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.state.moves import Bind, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ...solver.plans.objective import valuate
+from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.replay import inadmissible
 from .device_ways import DeviceWays, TooManyWays
@@ -142,7 +142,7 @@ class _Search:
         if self.asked.isdisjoint(placed) or any(True for _ in inadmissible(self.cluster, moves)):
             return False
         outcome = Outcome(moves, placed, {}, dict.fromkeys(left, None), given, admissible=True)
-        return valuate(self.cluster, outcome).guarded
+        return evaluate_outcome(self.cluster, outcome).within_limits
 
 
 def _ids(allocation: Allocation) -> tuple[tuple[object, ...], ...]:

@@ -15,7 +15,7 @@ from ...models.certificate import NODE_RELAXATION, VERIFIABLE_RELAXATIONS
 from ...models.tiers import PREFERENCES
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
-from ...solver.plans.objective import valuate
+from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
 from ..certificates.by_node.verifier import NodeVerifier
 from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
@@ -60,7 +60,7 @@ def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     moves = moves_of(cluster, plan)
     outcome = outcome_of(plan, moves, chosen_devices(cluster, plan))
     fault = next(inadmissible(cluster, moves), "")
-    if not fault and not valuate(cluster, outcome).guarded:
+    if not fault and not evaluate_outcome(cluster, outcome).within_limits:
         fault = "a guarded victim violates its PDB"
     if not fault:
         yield Finding("the plan is not admissible", False, "no rule of a plan is broken")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ...framework.build import build_cluster
 from ...framework.state.state import State
 from ...solver.plans.nominations import derive_nominations
-from ...solver.plans.objective import valuate
+from ...solver.plans.objective import evaluate_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -55,7 +55,7 @@ def fault_of_price(snapshot: Snapshot, best: Outcome, forced: Outcome, document:
     for name, pods in found.items():
         if document[name] != pods:
             return f"{name} is {', '.join(pods) or 'nothing'} by the steps of both plans"
-    pairs = zip(valuate(cluster, best).tiers, valuate(cluster, forced).tiers, strict=True)
+    pairs = zip(evaluate_outcome(cluster, best).tiers, evaluate_outcome(cluster, forced).tiers, strict=True)
     first = next(((one, other) for one, other in pairs if one.value != other.value), None)
     tier = document["tier"]
     if first is None or tier is None:

@@ -20,7 +20,7 @@ from ...solver.plans.apply import new_allocations
 from ...solver.plans.device_allocations import read_allocations
 from ...solver.plans.document import build_plan
 from ...solver.plans.nominations import derive_nominations
-from ...solver.plans.objective import valuate
+from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import SolvedRound
 from ...solver.plans.preemptors import preemptors
 from ...solver.plans.replay import ReplayFailure, follow, inadmissible, moves_of, replay
@@ -54,16 +54,18 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
         source, notes = given.source, list(given.notes)
         moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
     run, initial, left = follow(cluster, moves, devices), State.initial(cluster), pods_leaving(moves)
-    if run.fault:
-        raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.fault}", *notes]))
+    if run.error:
+        raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
     outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in left})
     # Victims are ignored here, because kube-scheduler itself evicts members of gangs.
     for broken in faults_of_groups(cluster, outcome.placed, ()):
         if broken_groups(cluster, outcome.placed, left):
             raise ReplayFailure(f"{source}: {broken}")
-    value = valuate(cluster, outcome, options.prefer, end=run.end)
-    fault = next(inadmissible(cluster, moves), "" if value.guarded else "a guarded victim violates its PDB")
+    value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
+    fault = next(
+        inadmissible(cluster, moves), "" if value.within_limits else "a guarded victim violates its PDB"
+    )
     if fault:
         notes.append(f"{source}: not admissible, so the bounds do not apply to it: {fault}")
     outcome = replace(outcome, admissible=not fault)

@@ -9,8 +9,8 @@ from ...framework.dra.index import claim_keys
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ...solver.plans.apply import apply_moves, new_allocations, refused_devices
-from ...solver.plans.objective import valuate
+from ...solver.plans.apply import apply_moves, device_rejection, new_allocations
+from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.preemptors import preemptors
 
@@ -39,7 +39,7 @@ def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVect
             continue
         allocations = new_allocations(State.initial(cluster), end)
         outcome = Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations)
-        value = valuate(cluster, outcome, end=end)
+        value = evaluate_outcome(cluster, outcome, end=end)
         if not (dropped := set(value.violates)):
             return outcome, value
 
@@ -51,7 +51,7 @@ def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Mo
     for move in moves:
         if isinstance(move, Bind):
             status = framework_for(cluster, move.pod).filter_node(state, move.pod, move.node)
-            if not status.ok or refused_devices(cluster, state, move.pod, move.node, devices):
+            if not status.ok or device_rejection(cluster, state, move.pod, move.node, devices):
                 continue
         elif isinstance(move, Deallocate):
             claim, claims = claim_keys(cluster)[move.claim], state.claims

@@ -64,20 +64,22 @@ def capacities_of(problem: Problem) -> Capacities:
 
 def _build(problem: Problem) -> Capacities:
     uncounted: set[int] = set()
-    found = [*_resources(problem), *_attachments(problem), *_static_volumes(problem)]
+    dimensions = [*_resources(problem), *_attachments(problem), *_static_volumes(problem)]
     if problem.devices is not None:
-        found += _devices(problem, problem.devices, uncounted)
+        dimensions += _devices(problem, problem.devices, uncounted)
     sizes = [cls.size for cls in problem.classes]
-    totals = [int(np.dot(sizes, dimension.demand)) for dimension in found]
-    kept = [(d, total) for d, total in zip(found, totals, strict=True) if total and (d.free < total).any()]
+    totals = [int(np.dot(sizes, dimension.demand)) for dimension in dimensions]
+    binding = [
+        (d, total) for d, total in zip(dimensions, totals, strict=True) if total and (d.free < total).any()
+    ]
 
     def table(rows: Sequence[Sequence[int] | Ints], width: int) -> Ints:
-        return np.array(rows, dtype=np.int64).reshape(len(kept), width)
+        return np.array(rows, dtype=np.int64).reshape(len(binding), width)
 
     return Capacities(
-        free=table([np.minimum(d.free, total) for d, total in kept], problem.cluster.n_nodes),
-        demand=table([d.demand for d, _ in kept], len(sizes)).T,
-        release=table([d.release for d, _ in kept], len(problem.victims)).T,
+        free=table([np.minimum(d.free, total) for d, total in binding], problem.cluster.n_nodes),
+        demand=table([d.demand for d, _ in binding], len(sizes)).T,
+        release=table([d.release for d, _ in binding], len(problem.victims)).T,
         uncounted=frozenset(uncounted),
     )
 
@@ -115,9 +117,9 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
             if not claim.shared and provisioning(cluster, claim.requirements).all():
                 claims.setdefault(claim.requirements, Counter())[cls.index] += 1
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}  # by pairs of a volume and its group
-    for wish, counts in claims.items():
+    for requirements, counts in claims.items():
         volumes = frozenset(
-            (v, g) for g, members in unbound_volumes_of(cluster).groups(wish).items() for v in members
+            (v, g) for g, members in unbound_volumes_of(cluster).groups(requirements).items() for v in members
         )
         demands.setdefault(volumes, Counter()).update(counts)
     for volumes in demands:
@@ -132,35 +134,37 @@ def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequenc
     """Return the alternatives of each private request for a number of devices, and whether that is all."""
     keys = devices.private.get(cls.pod, ())
     requests = [request.alternatives for key in keys for request in devices.spec(key).requests]
-    wants: list[Sequence[Alternative]] = [
+    countable: list[Sequence[Alternative]] = [
         each
         for each in requests
         if each and not any(w.selection is None or w.all_devices or w.admin for w in each)
     ]
     claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
-    return wants, len(wants) == len(requests) and len(keys) == len(claims) and not cls.served
+    return countable, len(countable) == len(requests) and len(keys) == len(claims) and not cls.served
 
 
 def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> Iterator[_Dimension]:
     """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects."""
     selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
-    wanted: dict[frozenset[tuple[int, int]], Counter[int]] = {}
+    demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in checked(problem.asking(names.DYNAMIC_RESOURCES, problem.classes)):
-        wants, complete = device_requests(devices, cls)
+        requests, complete = device_requests(devices, cls)
         if not complete:
             uncounted.add(cls.index)
-        for alternatives in wants:
-            if (key := tuple(id(want.selection) for want in alternatives)) not in selected:
+        for alternatives in requests:
+            if (key := tuple(id(alternative.selection) for alternative in alternatives)) not in selected:
                 selected[key] = frozenset(
                     (node, devices.kind(device).index)
-                    for want in alternatives
+                    for alternative in alternatives
                     for node in range(problem.cluster.n_nodes)
-                    for device in devices.matching(want, node)
+                    for device in devices.matching(alternative, node)
                 )
-            wanted.setdefault(selected[key], Counter())[cls.index] += min(w.count for w in alternatives)
+            demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min(
+                w.count for w in alternatives
+            )
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
-    for pairs, counts in wanted.items():
+    for pairs, counts in demand_by_devices.items():
         if any(k in uncountable for _, k in pairs):
             uncounted.update(counts)
             continue
@@ -176,5 +180,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 free[node] += len(kind.devices) * (problem.mobility is not None or devices.may_be_free(kind))
             elif all(i in victim_of for i in holders):
                 release[victim_of[min(holders)].index] += len(kind.devices)
-        within = sum((others for subset, others in wanted.items() if subset <= pairs), Counter[int]())
+        within = sum(
+            (others for subset, others in demand_by_devices.items() if subset <= pairs), Counter[int]()
+        )
         yield _Dimension(free, [within[c.index] for c in problem.classes], release)

@@ -9,7 +9,7 @@ import numpy as np
 
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ..ordering.deferring import attempt
-from ..plans.apply import devices_lacking
+from ..plans.apply import unallocated_claims
 from .counters import Rule
 from .model import OUT, Assignment
 
@@ -52,7 +52,7 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
             moves += [Leave(pod)] if victims.free else [Mark(pod), Leave(pod)]
     kept = {pod for c in np.flatnonzero(pinned[: model.n_pending]) for pod in problem.classes[c].pods}
     moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in kept]
-    claims = {key for pod in kept for key in devices_lacking(cluster, problem.state, pod)}
+    claims = {key for pod in kept for key in unallocated_claims(cluster, problem.state, pod)}
     allocations: dict[str, Allocation] = {
         k: devices for k, devices in base.allocations.items() if k in claims
     }

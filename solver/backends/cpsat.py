@@ -70,7 +70,7 @@ class Result:
         Whether CP-SAT rejected the model, usually because a sum may overflow.
     """
 
-    found: bool
+    has_solution: bool
     optimal: bool
     infeasible: bool
     bound: int | None
@@ -134,13 +134,13 @@ def solve(
         work.charge(spent(solver) + work.ENTRY * (len(model.proto.variables) + len(model.proto.constraints)))
     if interrupted and if_interrupted == "raise":
         raise KeyboardInterrupt
-    found = status in (cp_model.OPTIMAL, cp_model.FEASIBLE)
-    if found:  # without a solution the response may hold 0.0, which is not a bound
+    has_solution = status in (cp_model.OPTIMAL, cp_model.FEASIBLE)
+    if has_solution:  # without a solution the response may hold 0.0, which is not a bound
         bounds = [solver.best_objective_bound]
     elif status != cp_model.UNKNOWN:
         bounds = []
     return Result(
-        found=found,
+        has_solution=has_solution,
         optimal=status == cp_model.OPTIMAL,
         infeasible=status == cp_model.INFEASIBLE and if_infeasible == "proof",
         bound=integer_bound(bounds[-1], maximize=maximize) if bounds else None,

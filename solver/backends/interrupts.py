@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 # The longest delay, in seconds, before a Ctrl-C is handled.
-LOOK_UP = 0.1
+POLL_SECONDS = 0.1
 
 
 def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[T, bool]:
@@ -28,15 +28,15 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     stop : callable
         Called at every Ctrl-C. Its exceptions propagate and leave the work running.
     """
-    found: list[T] = []
-    failed: list[BaseException] = []
+    results: list[T] = []
+    errors: list[BaseException] = []
     done = _thread.allocate_lock()
 
     def target() -> None:
         try:
-            found.append(work())
+            results.append(work())
         except BaseException as error:
-            failed.append(error)
+            errors.append(error)
         finally:
             done.release()
 
@@ -47,16 +47,16 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     _thread.start_new_thread(copy_context().run, (target,))
     while True:
         try:
-            while not (found or failed):
+            while not (results or errors):
                 # Poll, because a signal delivered to another thread does not wake this one.
-                done.acquire(timeout=LOOK_UP)
+                done.acquire(timeout=POLL_SECONDS)
             break
         except KeyboardInterrupt:
             interrupted = True
             stop()
-    if failed:
-        raise failed[0]
-    return found[0], interrupted
+    if errors:
+        raise errors[0]
+    return results[0], interrupted
 
 
 @contextmanager
@@ -83,19 +83,19 @@ def on_interrupt(stop: Callable[[], None]) -> Iterator[None]:
 
 
 def run_to_the_end(work: Callable[[], T]) -> tuple[T, bool]:
-    """Run short work to its end; return its result and whether Ctrl-C was received.
+    """Run short work to completion; return its result and whether Ctrl-C was received.
 
     Raises
     ------
     KeyboardInterrupt
         At the second Ctrl-C.
     """
-    asked = False
+    interrupted = False
 
-    def insist() -> None:
-        nonlocal asked
-        if asked:
+    def on_ctrl_c() -> None:
+        nonlocal interrupted
+        if interrupted:
             raise KeyboardInterrupt
-        asked = True
+        interrupted = True
 
-    return run_interruptibly(work, insist)
+    return run_interruptibly(work, on_ctrl_c)

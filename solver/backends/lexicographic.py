@@ -48,36 +48,34 @@ class LexicographicResult:
 
 
 def solve_lexicographic(
-    model: cp_model.CpModel, goals: Sequence[Goal], options: SolveOptions, until: Deadline
+    model: cp_model.CpModel, goals: Sequence[Goal], options: SolveOptions, deadline: Deadline
 ) -> LexicographicResult:
     """Optimise the goals in order, fixing each at its optimum in the model before the next."""
-    found = LexicographicResult()
+    best = LexicographicResult()
     runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)]
     for goal in goals:
-        if until.expired or found.interrupted:
-            return found
+        if deadline.expired or best.interrupted:
+            return best
         expression, maximize = goal.terms.expression(), goal.sense == "max"
         (model.maximize if maximize else model.minimize)(expression)
         model.clear_hints()  # type: ignore[no-untyped-call]
-        start = found.solution or ()
+        start = best.solution or ()
         model.proto.solution_hint.vars.extend(range(len(start)))
         model.proto.solution_hint.values.extend(start)
         for workers, share in runs:
-            solver = cpsat.new_solver(replace(options, workers=workers), share * until.remaining)
+            solver = cpsat.new_solver(replace(options, workers=workers), share * deadline.remaining)
             result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")
             if result.interrupted or result.optimal or result.infeasible:
                 break
-        found.interrupted = result.interrupted
-        found.infeasible = result.infeasible and found.solution is None
+        best.interrupted = result.interrupted
+        best.infeasible = result.infeasible and best.solution is None
         if result.bound is None:
-            return found
-        found.solution = cpsat.values(solver).tolist()
+            return best
+        best.solution = cpsat.values(solver).tolist()
         if not result.optimal:
-            found.bounds[goal.name] = (
-                min(result.bound, goal.high) if maximize else max(result.bound, goal.low)
-            )
-            return found
-        found.bounds[goal.name] = value = found.value(goal)
+            best.bounds[goal.name] = min(result.bound, goal.high) if maximize else max(result.bound, goal.low)
+            return best
+        best.bounds[goal.name] = value = best.value(goal)
         model.add(expression >= value if maximize else expression <= value)
-    found.optimal = True
-    return found
+    best.optimal = True
+    return best

@@ -133,10 +133,12 @@ def solve_rows(
     _charge(result, len(rows.floor), len(rows.low))
     if not result.solutions:
         return LinearSolution()
-    found = result.solutions[0]
+    solution = result.solutions[0]
     return LinearSolution(
-        np.array(found.dual_solution.dual_values.values) if found.HasField("dual_solution") else None,
-        np.array(found.primal_solution.variable_values.values) if found.HasField("primal_solution") else None,
+        np.array(solution.dual_solution.dual_values.values) if solution.HasField("dual_solution") else None,
+        np.array(solution.primal_solution.variable_values.values)
+        if solution.HasField("primal_solution")
+        else None,
     )
 
 
@@ -176,10 +178,10 @@ def _charge(result: Any, rows: int, variables: int) -> None:
 
 def limits(bounds: Ints) -> Floats:
     """Convert row bounds to floats; a missing bound becomes infinite."""
-    found = bounds.astype(float)
-    found[bounds == LOWEST] = -np.inf
-    found[bounds == HIGHEST] = np.inf
-    return found
+    floats = bounds.astype(float)
+    floats[bounds == LOWEST] = -np.inf
+    floats[bounds == HIGHEST] = np.inf
+    return floats
 
 
 def _dense(sparse: Mapping[Any, float], size: int) -> Floats:

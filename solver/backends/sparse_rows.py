@@ -50,8 +50,8 @@ class Sparse:
     def times(self, x: Ints) -> Ints:
         """Multiply by a vector, exactly as long as no sum passes 2**63."""
         products = self.value * x[self.column]
-        sums = np.concatenate(([0], np.cumsum(products)))
-        return sums[self.start[1:]] - sums[self.start[:-1]]
+        cumulative = np.concatenate(([0], np.cumsum(products)))
+        return cumulative[self.start[1:]] - cumulative[self.start[:-1]]
 
     def take(self, rows: Ints) -> Sparse:
         """Some of the rows, in the order asked for."""
@@ -59,7 +59,7 @@ class Sparse:
         start = np.concatenate(([0], np.cumsum(self.start[rows + 1] - self.start[rows])))
         return Sparse(start, self.column[where], self.value[where])
 
-    def beside(self, other: Sparse) -> Sparse:
+    def with_entries_of(self, other: Sparse) -> Sparse:
         """Append another matrix's entries to each row."""
         row = np.concatenate((self.row, other.row))
         order = np.argsort(row, kind="stable")
@@ -69,7 +69,7 @@ class Sparse:
             np.concatenate((self.value, other.value))[order],
         )
 
-    def summed(self) -> Sparse:
+    def canonical(self) -> Sparse:
         """Sort each row by column and sum duplicate entries."""
         row = self.row
         order = np.lexsort((self.column, row))
@@ -85,7 +85,7 @@ class Sparse:
             np.add.reduceat(value, np.flatnonzero(first)),
         )
 
-    def above(self, *others: Sparse) -> Sparse:
+    def stacked(self, *others: Sparse) -> Sparse:
         """Stack matrices vertically."""
         parts = (self, *others)
         ends = np.concatenate([np.diff(p.start) for p in parts])
@@ -123,10 +123,10 @@ class Rows:
         return Rows(
             np.concatenate((self.low, newer.low)),
             np.concatenate((self.high, newer.high)),
-            self.terms.above(newer.terms),
+            self.terms.stacked(newer.terms),
             np.concatenate((self.floor, newer.floor)),
             np.concatenate((self.ceiling, newer.ceiling)),
-            self.literals.above(newer.literals),
+            self.literals.stacked(newer.literals),
         )
 
 
@@ -139,10 +139,10 @@ def entries(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
 
 def extremes(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
     """Return the minimum and maximum of each group's non-negative values; an empty maximum is -1."""
-    least, most = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
-    np.minimum.at(least, groups, values)
-    np.maximum.at(most, groups, values)
-    return least, most
+    minima, maxima = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
+    np.minimum.at(minima, groups, values)
+    np.maximum.at(maxima, groups, values)
+    return minima, maxima
 
 
 # Constraints read between progress reports.
@@ -150,7 +150,7 @@ _PROGRESS_INTERVAL: Final = 1024
 
 
 def rows_of(
-    model: cp_model.CpModel, constraint: int = 0, variable: int = 0, watch: ProgressListener = unwatched
+    model: cp_model.CpModel, constraint: int = 0, variable: int = 0, listener: ProgressListener = unwatched
 ) -> Rows:
     """Read constraints (linear, clauses, at-most-one) and variable domains from the given indices on."""
     proto = model.proto
@@ -161,7 +161,7 @@ def rows_of(
     literals: list[Sequence[int]] = []
     for number in range(constraint, len(proto.constraints)):
         if number % _PROGRESS_INTERVAL == 0:
-            watch("reading the model: constraints", number, len(proto.constraints))
+            listener("reading the model: constraints", number, len(proto.constraints))
         stated = proto.constraints[number]
         enforced = list(stated.enforcement_literal)
         if stated.has_linear():

@@ -83,9 +83,9 @@ class IntegerProgram:
         )
         objective = np.zeros(len(self.upper), dtype=np.int64)
         objective[list(cost)] = list(cost.values())
-        found = solve_rows(matrix, objective, deadline.remaining)
+        solution = solve_rows(matrix, objective, deadline.remaining)
         return (
             None
-            if found.duals is None
-            else Minimum(safe_bound(matrix, objective, found.duals), found.values, found.duals)
+            if solution.duals is None
+            else Minimum(safe_bound(matrix, objective, solution.duals), solution.values, solution.duals)
         )

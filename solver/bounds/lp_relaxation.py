@@ -23,7 +23,7 @@ import numpy as np
 from ...encoders.linear import HIGHEST, LOWEST
 from ..backends.lp import solve_rows
 from ..backends.sparse_rows import Rows, Sparse
-from .safe_bounds import least, reduced_costs, sum_below, usable
+from .safe_bounds import min_products, reduced_costs, sum_below, usable
 
 if TYPE_CHECKING:
     from ortools.util.python.solve_interrupter import SolveInterrupter
@@ -37,8 +37,8 @@ def relaxed(
 ) -> int | None:
     """Return the LP lower bound on `cost` (variables,); None if the solver gives no duals."""
     plain = linear(rows)
-    found = solve_rows(plain, cost, seconds, interrupter)
-    return None if found.duals is None else safe_bound(plain, cost, found.duals)
+    solution = solve_rows(plain, cost, seconds, interrupter)
+    return None if solution.duals is None else safe_bound(plain, cost, solution.duals)
 
 
 def point(rows: Rows, cost: Ints, seconds: float) -> Floats | None:
@@ -61,13 +61,13 @@ def linear(rows: Rows) -> Rows:
     lowest, highest = _reach(rows)
     above = np.maximum(highest[upper] - rows.ceiling[upper], 0)
     below = np.minimum(lowest[lower] - rows.floor[lower], 0)
-    at_most, ceiling = _slack(rows, upper, rows.ceiling[upper], above)
-    at_least, floor = _slack(rows, lower, rows.floor[lower], below)
+    ceiling_terms, ceiling = _slack(rows, upper, rows.ceiling[upper], above)
+    floor_terms, floor = _slack(rows, lower, rows.floor[lower], below)
     none = np.zeros(len(plain) + len(upper) + len(lower) + 1, dtype=np.int64)
     return Rows(
         low=rows.low,
         high=rows.high,
-        terms=rows.terms.take(plain).above(at_most, at_least).summed(),
+        terms=rows.terms.take(plain).stacked(ceiling_terms, floor_terms).canonical(),
         floor=np.concatenate((rows.floor[plain], np.full(len(upper), LOWEST), floor)),
         ceiling=np.concatenate((rows.ceiling[plain], ceiling, np.full(len(lower), HIGHEST))),
         literals=Sparse(none, none[:0], none[:0]),
@@ -87,9 +87,9 @@ def _slack(rows: Rows, chosen: Ints, sides: Ints, slack: Ints) -> tuple[Sparse, 
     """Add the slack of each literal that does not hold to its row (big M); return its terms and its limit."""
     literals = rows.literals.take(chosen)
     signed = np.where(literals.value > 0, 1, -1) * slack[literals.row]
-    more = Sparse(literals.start, literals.column, signed)
+    slack_terms = Sparse(literals.start, literals.column, signed)
     positive = Sparse(literals.start, literals.column, literals.value).times(np.ones_like(rows.low))
-    return rows.terms.take(chosen).beside(more), sides + slack * positive
+    return rows.terms.take(chosen).with_entries_of(slack_terms), sides + slack * positive
 
 
 def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
@@ -99,4 +99,4 @@ def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
     """
     y, sides = usable(rows, duals)
     reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
-    return math.ceil(sum_below(np.concatenate((y * sides, least(rows.low, rows.high, reduced)))))
+    return math.ceil(sum_below(np.concatenate((y * sides, min_products(rows.low, rows.high, reduced)))))

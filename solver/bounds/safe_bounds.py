@@ -35,13 +35,13 @@ def reduced_costs(columns: Sparse, cost: Ints, duals: Floats) -> tuple[Floats, F
     """Bound c − Aᵀy from below and above; `columns` is Aᵀ."""
     along, size = columns.row, len(cost)
     products = columns.value.astype(float) * duals[columns.column]
-    found = cost - np.bincount(along, weights=products, minlength=size)
+    reduced = cost - np.bincount(along, weights=products, minlength=size)
     magnitude = np.abs(cost) + np.bincount(along, weights=np.abs(products), minlength=size)
     error = EPSILON * (np.diff(columns.start) + 4) * magnitude
-    return found - error, found + error
+    return reduced - error, reduced + error
 
 
-def least(low: Ints, high: Ints, reduced: tuple[Floats, Floats]) -> Floats:
+def min_products(low: Ints, high: Ints, reduced: tuple[Floats, Floats]) -> Floats:
     """Bound d·x from below for x from its domain, d between its bounds; each a product yet to be summed."""
     corners: Floats = np.minimum.reduce([d * x for d in reduced for x in (low, high)])
     return corners

@@ -53,39 +53,39 @@ class Part:
 
 def find_parts(problem: Problem, prefer: str = "none") -> list[Part]:
     """Split a round into parts, smallest first; pods without a feasible node form their own."""
-    ties = _Ties(problem.cluster.n_nodes, len(problem.classes))
+    labels = _ComponentLabels(problem.cluster.n_nodes, len(problem.classes))
     for cls in checked(problem.classes):
-        ties.join([cls], np.flatnonzero(cls.mask).tolist())
-    for classes, victims in checked(_ties(problem, prefer)):
-        if ties.one:
+        labels.join([cls], np.flatnonzero(cls.mask).tolist())
+    for classes, victims in checked(_couplings(problem, prefer)):
+        if labels.is_connected:
             break  # shared nodes alone connect most clusters
-        ties.join(classes, [v.node for v in victims])
-    found = []
-    for classes, nodes in ties.components(problem.classes):
+        labels.join(classes, [v.node for v in victims])
+    parts = []
+    for classes, nodes in labels.components(problem.classes):
         pods = tuple(sorted(i for c in classes for i in c.pods))
         own_moves = any(family.own_moves(problem, c) for c in classes for family in ENCODERS)
         weight = sum(int(c.mask.sum()) for c in classes)
-        found.append(Part(pods, frozenset(nodes), weight, own_moves))
-    return sorted(found, key=lambda part: (part.weight, part.pods))
+        parts.append(Part(pods, frozenset(nodes), weight, own_moves))
+    return sorted(parts, key=lambda part: (part.weight, part.pods))
 
 
-def merged(parts: Iterable[Part], least: int) -> list[Part]:
+def merged(parts: Iterable[Part], min_weight: int) -> list[Part]:
     """Merge small parts up to a minimum weight, because each search has a startup cost."""
-    found: list[Part] = []
-    heap: Part | None = None
+    merged_parts: list[Part] = []
+    current: Part | None = None
     for part in parts:
-        heap = part if heap is None else heap | part
-        if heap.weight >= least:
-            found.append(heap)
-            heap = None
-    if heap is not None:
-        if found:
-            heap |= found.pop()
-        found.append(heap)
-    return found
+        current = part if current is None else current | part
+        if current.weight >= min_weight:
+            merged_parts.append(current)
+            current = None
+    if current is not None:
+        if merged_parts:
+            current |= merged_parts.pop()
+        merged_parts.append(current)
+    return merged_parts
 
 
-class _Ties:
+class _ComponentLabels:
     """Components of nodes and classes under construction, as one label for each."""
 
     def __init__(self, nodes: int, classes: int) -> None:
@@ -100,7 +100,7 @@ class _Ties:
             self._label[np.isin(self._label, labels)] = labels[0]
 
     @property
-    def one(self) -> bool:
+    def is_connected(self) -> bool:
         """Whether all classes are one component."""
         return len(np.unique(self._label[self._nodes :])) <= 1
 
@@ -109,11 +109,11 @@ class _Ties:
         members: dict[int, list[PodClass]] = {}
         for cls in classes:
             members.setdefault(int(self._label[self._nodes + cls.index]), []).append(cls)
-        for label, found in members.items():
-            yield found, np.flatnonzero(self._label[: self._nodes] == label).tolist()
+        for label, component in members.items():
+            yield component, np.flatnonzero(self._label[: self._nodes] == label).tolist()
 
 
-def _ties(problem: Problem, prefer: str) -> Iterator[Tie]:
+def _couplings(problem: Problem, prefer: str) -> Iterator[Tie]:
     """Yield the links from constraint families, the preference and order dependencies."""
     for family in ENCODERS:
         yield from family.ties(problem)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def start_local_search(
-    cluster: Cluster, options: SolveOptions, start: float, watch: ProgressListener
+    cluster: Cluster, options: SolveOptions, start: float, listener: ProgressListener
 ) -> LocalSearch | None:
     """Return a running local search if the round is too large for CP-SAT; such a round is searched whole.
 
@@ -29,7 +29,7 @@ def start_local_search(
         return None
     deadline = Deadline(start + options.time_limit)
     with suppress(OutOfTime), deadline.enforced():
-        problem = build_problem(cluster, deadline.enforcing(watch))
+        problem = build_problem(cluster, deadline.enforcing(listener))
         if decisions(problem) > default_params().huge_model and (
             local := new_local_search(problem, options, deadline)
         ):

@@ -21,18 +21,18 @@ def restrict(cluster: Cluster, outcome: Outcome, part: Part) -> Outcome:
     """Return the restriction of an outcome to a part."""
     pods = frozenset(part.pods)
 
-    def here(pod: int) -> bool:
+    def is_in_part(pod: int) -> bool:
         return pod in pods or cluster.pods[pod].initial_node in part.nodes
 
-    def inside(move: Move) -> bool:
-        return part.own_moves if isinstance(move, Deallocate) else here(move.pod)
+    def belongs(move: Move) -> bool:
+        return part.own_moves if isinstance(move, Deallocate) else is_in_part(move.pod)
 
-    changed: dict[str, Any] = {"moves": tuple(move for move in outcome.moves if inside(move))}
+    changed: dict[str, Any] = {"moves": tuple(move for move in outcome.moves if belongs(move))}
     for item in fields(outcome):
         value = getattr(outcome, item.name)
         if isinstance(value, Mapping):  # keyed by pod; allocations are keyed by claim
             changed[item.name] = {
-                k: v for k, v in value.items() if (here(k) if isinstance(k, int) else part.own_moves)
+                k: v for k, v in value.items() if (is_in_part(k) if isinstance(k, int) else part.own_moves)
             }
     return replace(outcome, **changed)
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 from ...framework.build import build_cluster
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collected
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.replay import follow, inadmissible
-from ..search.tier_search import Search
+from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
-from .unsearched import classes, unsearched
+from .unsearched import build_with_grace, unsearched
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from ..plans.outcome import Outcome
 
 #: Seconds for a part whose turn comes when time is up.
-LEAST_SECONDS: Final = 0.01
+MIN_SECONDS: Final = 0.01
 
 
 @dataclass(frozen=True)
-class Shared:
+class SharedRound:
     """Data shared by all parts. Other processes rebuild the cluster instead of unpickling it."""
 
     snapshot: Snapshot
@@ -48,7 +48,7 @@ class Shared:
 
 
 @dataclass(frozen=True)
-class Piece:
+class PartTask:
     """A part to be searched: its pods, greedy's outcome in it, its seconds and its workers."""
 
     pods: tuple[int, ...]
@@ -77,19 +77,19 @@ class PartResult:
     methods: tuple[MethodStats, ...] = ()
 
 
-def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]) -> PartResult:
+def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress], None]) -> PartResult:
     """Search one part; the function that engines run."""
     start = monotonic()
-    options = replace(shared.options, time_limit=max(piece.seconds, LEAST_SECONDS), workers=piece.workers)
-    cluster = shared.cluster.with_queue(piece.pods)
-    candidate = in_part(cluster, piece.candidate)
+    options = replace(shared.options, time_limit=max(task.seconds, MIN_SECONDS), workers=task.workers)
+    cluster = shared.cluster.with_queue(task.pods)
+    candidate = in_part(cluster, task.candidate)
     try:
-        problem = classes(cluster, start, Deadline(start + options.time_limit))
+        problem = build_with_grace(cluster, start, Deadline(start + options.time_limit))
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
-    search = Search(problem, options, report, start)
+    search = RoundSearch(problem, options, report, start)
     with collected() as errors:
-        search.run([candidate], piece.warm_start)
+        search.run([candidate], task.warm_start)
     return PartResult(
         best=search.best,
         values=search.valuation.by_name(),
@@ -106,9 +106,9 @@ def search_part(shared: Shared, piece: Piece, report: Callable[[Progress], None]
 
 def unsearched_part(cluster: Cluster, candidate: Outcome, prefer: str, *, interrupted: bool) -> PartResult:
     """Return the result of a part that there was no time to search."""
-    known = unsearched(cluster, candidate, prefer)
-    values = known.valuation.by_name()
-    return PartResult(known.best, values, known.bounds, known.bounds, 0, 0, interrupted)
+    result = unsearched(cluster, candidate, prefer)
+    values = result.valuation.by_name()
+    return PartResult(result.best, values, result.bounds, result.bounds, 0, 0, interrupted)
 
 
 def in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
@@ -119,9 +119,9 @@ def in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
     if greedy.admissible:
         return greedy
     run = follow(cluster, greedy.moves, greedy.allocations)
-    fine = (
-        not run.fault
-        and valuate(cluster, greedy, end=run.end).guarded
+    is_admissible = (
+        not run.error
+        and evaluate_outcome(cluster, greedy, end=run.end).within_limits
         and not any(True for _ in inadmissible(cluster, greedy.moves))
     )
-    return replace(greedy, admissible=fine)
+    return replace(greedy, admissible=is_admissible)

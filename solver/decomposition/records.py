@@ -22,13 +22,13 @@ class PartRecord:
     """A part's points in the round's time, and each tier's initial value and unconditional bound."""
 
     points: Sequence[SearchPoint]
-    before: Mapping[str, int]
-    always: Mapping[str, int]
+    initial_values: Mapping[str, int]
+    trivial_bounds: Mapping[str, int]
 
 
 def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[SearchPoint]:
     """Return the round's points; `base` has the empty plan's values, which every part's values include."""
-    sums = {tier.name: _Sum(tier, parts) for tier in base}
+    totals = {tier.name: _Sum(tier, parts) for tier in base}
     moments = sorted(
         (
             (point.seconds, k, number)
@@ -36,20 +36,20 @@ def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[Sea
             for number, point in enumerate(part.points)
         ),
     )
-    found: list[SearchPoint] = []
+    points: list[SearchPoint] = []
     for place, (seconds, k, number) in enumerate(moments):
         point = parts[k].points[number]
-        sums[point.tier].move(k, point)
+        totals[point.tier].move(k, point)
         if place + 1 < len(moments) and moments[place + 1][0] == seconds:
             continue
         proven_above = True
-        for tier in sums.values():
-            value, bound = tier.now(proven_above)
+        for tier in totals.values():
+            value, bound = tier.value_and_bound(proven_above)
             proven_above &= tier.proven
             if tier.reported != (value, bound):
                 tier.reported = value, bound
-                found.append(SearchPoint(seconds=seconds, tier=tier.name, value=value, bound=bound))
-    return found
+                points.append(SearchPoint(seconds=seconds, tier=tier.name, value=value, bound=bound))
+    return points
 
 
 class _Sum:
@@ -57,16 +57,20 @@ class _Sum:
 
     def __init__(self, base: TierValue, parts: Sequence[PartRecord]) -> None:
         self.name, self._sense, self._base = base.name, base.sense, base.value
-        self._always = [part.always[self.name] for part in parts]
-        self._values = [part.before[self.name] for part in parts]
-        self._bounds = list(self._always)
-        self._value, self._bound, self._least = sum(self._values), sum(self._bounds), sum(self._always)
+        self._trivial_bounds = [part.trivial_bounds[self.name] for part in parts]
+        self._values = [part.initial_values[self.name] for part in parts]
+        self._bounds = list(self._trivial_bounds)
+        self._value, self._bound, self._trivial_bound = (
+            sum(self._values),
+            sum(self._bounds),
+            sum(self._trivial_bounds),
+        )
         self._open = sum(v != b for v, b in zip(self._values, self._bounds, strict=True))
         self.reported: tuple[int, int] | None = None
 
     def move(self, k: int, point: SearchPoint) -> None:
         """Update a part's value and bound."""
-        bound = self._always[k] if point.bound is None else point.bound
+        bound = self._trivial_bounds[k] if point.bound is None else point.bound
         self._value += point.value - self._values[k]
         self._bound += bound - self._bounds[k]
         self._open += (point.value != bound) - (self._values[k] != self._bounds[k])
@@ -77,8 +81,8 @@ class _Sum:
         """Whether every part attains its bound."""
         return not self._open
 
-    def now(self, proven_above: bool) -> tuple[int, int]:
+    def value_and_bound(self, proven_above: bool) -> tuple[int, int]:
         """Return the round's value, and its bound."""
         surplus = self._base * (len(self._values) - 1)
-        bound = (self._bound if proven_above else self._least) - surplus
+        bound = (self._bound if proven_above else self._trivial_bound) - surplus
         return self._value - surplus, bound if self._sense == "max" else max(0, bound)

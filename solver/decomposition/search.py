@@ -1,8 +1,8 @@
 """A round solved by its independent parts: results and bounds add up exactly.
 
 Let X be the product of the parts' sets of admissible plans X_k (`solver.decomposition.components`), and v the
-vector of tiers as costs. Every tier counts something that lies in one part, beside a constant c that is
-there without any plan:
+vector of tiers as costs. Every tier is a sum over the parts, plus a constant c that is the empty
+plan's value:
 
     v(x) = c + Σ_k v_k(x_k)
 
@@ -34,18 +34,18 @@ from ..deadline import Deadline, OutOfTime, monotonic, peek
 from ..engines.base import Lost
 from ..engines.engine import engine_for
 from ..failures import contained, report
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..search.array_search import bound_open_tiers
 from ..search.incumbent import Incumbent
-from ..search.tier_search import Search
+from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
 from .components import Part, find_parts, merged
-from .news import News
 from .outcomes import restrict, unite
-from .part_search import PartResult, Piece, Shared, in_part, search_part, unsearched_part
+from .part_search import PartResult, PartTask, SharedRound, in_part, search_part, unsearched_part
+from .progress import CombinedProgress
 from .records import PartRecord, added_up
-from .unsearched import classes, unsearched
+from .unsearched import build_with_grace, unsearched
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -59,8 +59,8 @@ if TYPE_CHECKING:
 
 # The fewest (class, node) pairs for which a component gets its own search, and the most components that are
 # searched separately.
-LEAST = 200
-MOST = 32
+MIN_PART_WEIGHT = 200
+MAX_PARTS = 32
 
 # Share of the time for bounding the whole round, if the bounds of its parts do not add up.
 _BOUNDING_SHARE = 0.07
@@ -87,12 +87,12 @@ def search_round(
     progress: ProgressCallback | None,
     start: float,
     *,
-    least: int | None = None,
-    watch: ProgressListener = unwatched,
+    min_weight: int | None = None,
+    listener: ProgressListener = unwatched,
     warm_start: WarmStart = COLD,
     local: LocalSearch | None = None,
 ) -> RoundResult:
-    """Search a round, split into parts if several reach the weight `least` (default `LEAST`).
+    """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
     `greedy` is a candidate wherever it is admissible. `start` is the round's start on the monotonic clock.
     The bounds of `warm_start` apply only if the round is not split. `local` is a local search of the round
@@ -100,7 +100,9 @@ def search_round(
     """
     deadline = Deadline(start + options.time_limit)
     try:
-        problem = classes(cluster, start, deadline, watch) if local is None else local.model.problem
+        problem = (
+            build_with_grace(cluster, start, deadline, listener) if local is None else local.model.problem
+        )
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
@@ -109,9 +111,9 @@ def search_round(
         with suppress(OutOfTime), deadline.enforced():
             parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
-        parts = merged(parts, max(LEAST if least is None else least, weight // MOST))
+        parts = merged(parts, max(MIN_PART_WEIGHT if min_weight is None else min_weight, weight // MAX_PARTS))
     if len(parts) < 2:
-        search = Search(problem, options, progress, start, watch=watch, local=local)
+        search = RoundSearch(problem, options, progress, start, listener=listener, local=local)
         search.run([greedy], warm_start)
         return RoundResult(
             search.best,
@@ -122,7 +124,7 @@ def search_round(
             search.points,
             search.state.statistics(),
         )
-    return _Parts(problem, greedy, options, progress, start, warm_start).search(parts)
+    return _PartSearches(problem, greedy, options, progress, start, warm_start).search(parts)
 
 
 def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> bool:
@@ -130,13 +132,13 @@ def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> 
     placeable = sum(cls.placeable for cls in problem.classes)
     if prefer != "none" or outcome.victims or not outcome.admissible or len(outcome.placed) < placeable:
         return False
-    return not valuate(problem.cluster, outcome, prefer).by_name()[FALLBACK]
+    return not evaluate_outcome(problem.cluster, outcome, prefer).by_name()[FALLBACK]
 
 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
     """Return the result of a round that there was no time to search."""
-    known = unsearched(cluster, greedy, prefer)
-    return RoundResult(known.best, known.valuation, known.proven(), 0, 0, interrupted)
+    result = unsearched(cluster, greedy, prefer)
+    return RoundResult(result.best, result.valuation, result.proven(), 0, 0, interrupted)
 
 
 def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iterator[list[int]]:
@@ -144,10 +146,10 @@ def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iter
     applies = [True] * len(results)
     for name in names:
         pairs = zip(results, applies, strict=True)
-        bounds = [(result.bounds if own else result.trivial_bounds)[name] for result, own in pairs]
+        bounds = [(result.bounds if is_valid else result.trivial_bounds)[name] for result, is_valid in pairs]
         yield bounds
         gaps = [bound != result.values[name] for bound, result in zip(bounds, results, strict=True)]
-        applies = [own and sum(gaps) == gap for own, gap in zip(applies, gaps, strict=True)]
+        applies = [is_valid and sum(gaps) == gap for is_valid, gap in zip(applies, gaps, strict=True)]
 
 
 def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
@@ -172,7 +174,7 @@ def _contain(lost: Lost) -> None:
         raise lost.error
 
 
-class _Parts:
+class _PartSearches:
     """The search of a round by parts."""
 
     def __init__(
@@ -193,55 +195,55 @@ class _Parts:
         self._start = start
         self._bounding_seconds = _BOUNDING_SHARE * options.time_limit
         self._deadline = Deadline(start + options.time_limit).reserving(self._bounding_seconds)
-        self._base = valuate(cluster, Outcome(), options.prefer)
-        self._begun: dict[int, float] = {}
+        self._base = evaluate_outcome(cluster, Outcome(), options.prefer)
+        self._start_times: dict[int, float] = {}
 
     def search(self, parts: Sequence[Part]) -> RoundResult:
-        """Search the parts and put their results together."""
-        shared = Shared(self._cluster.snapshot, self._options, [self._cluster])
+        """Search the parts and combine their results."""
+        shared = SharedRound(self._cluster.snapshot, self._options, [self._cluster])
         results: dict[int, PartResult] = {}
         interrupted = False
-        news = News([t.name for t in self._base.tiers], self._base.by_name(), len(parts))
+        progress = CombinedProgress([t.name for t in self._base.tiers], self._base.by_name(), len(parts))
         try:
             with engine_for(self._options, len(parts)) as engine:
-                pieces = self._pieces(parts, engine.slots, results)
+                tasks = self._tasks(parts, engine.slots, results)
                 for number, result in engine.run(
-                    search_part, shared, pieces, lambda k, item: self._report(news.of(k, item))
+                    search_part, shared, tasks, lambda k, item: self._report(progress.record(k, item))
                 ):
                     if isinstance(result, Lost):
-                        results[number] = replace(self._left_out(parts[number]), interrupted=False)
+                        results[number] = replace(self._unsearched(parts[number]), interrupted=False)
                         _contain(result)
                         continue
                     report(result.errors)
                     results[number] = result
-                    news.done(number, result.values, result.bounds)
+                    progress.record_result(number, result.values, result.bounds)
         except KeyboardInterrupt:
             interrupted = True
         interrupted |= len(results) < len(parts) or any(result.interrupted for result in results.values())
         for number, part in enumerate(parts):
             if number not in results:
-                results[number] = self._left_out(part)
-        return self._together([results[k] for k in range(len(parts))], interrupted)
+                results[number] = self._unsearched(part)
+        return self._combine([results[k] for k in range(len(parts))], interrupted)
 
-    def _pieces(
+    def _tasks(
         self, parts: Sequence[Part], slots: int, results: Mapping[int, PartResult]
-    ) -> Iterator[Piece]:
+    ) -> Iterator[PartTask]:
         """Yield the parts, the smallest first: time that these do not need is left for the others."""
         workers = self._options.workers
         total = sum(part.weight + 1 for part in parts)
-        needs = [sqrt(part.weight + 1) for part in parts]  # even a small part has fixed costs
+        weights = [sqrt(part.weight + 1) for part in parts]  # even a small part has fixed costs
         for number, part in enumerate(parts):
             if any(result.interrupted for result in results.values()):
                 return
-            left = self._deadline.remaining
-            share = left * slots * needs[number] / sum(needs[number:])
-            at_once = min(slots, len(parts) - len(results))
-            self._begun[number] = monotonic() - self._start
-            yield Piece(
+            remaining = self._deadline.remaining
+            share = remaining * slots * weights[number] / sum(weights[number:])
+            concurrent = min(slots, len(parts) - len(results))
+            self._start_times[number] = monotonic() - self._start
+            yield PartTask(
                 pods=part.pods,
                 candidate=restrict(self._cluster, self._greedy, part),
-                seconds=left if number + slots >= len(parts) else min(left, share),
-                workers=max(1, workers // at_once, round(workers * part.weight / total)),
+                seconds=remaining if number + slots >= len(parts) else min(remaining, share),
+                workers=max(1, workers // concurrent, round(workers * part.weight / total)),
                 warm_start=self._warm_start_of(part),
             )
 
@@ -249,8 +251,8 @@ class _Parts:
         start = self._warm_start.start
         return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 
-    def _left_out(self, part: Part) -> PartResult:
-        """Return the result of a part that an interruption left out."""
+    def _unsearched(self, part: Part) -> PartResult:
+        """Return the result of a part that was skipped after an interrupt."""
         cluster = self._cluster.with_queue(part.pods)
         candidate = in_part(cluster, restrict(self._cluster, self._greedy, part))
         return unsearched_part(cluster, candidate, self._options.prefer, interrupted=True)
@@ -259,10 +261,10 @@ class _Parts:
         if self._progress is not None:
             self._progress(replace(progress, seconds=peek() - self._start))
 
-    def _together(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
+    def _combine(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
         best = unite([result.best for result in results])
-        valuation = valuate(self._cluster, best, self._options.prefer)
-        known = Incumbent(self._cluster, best, valuation)
+        valuation = evaluate_outcome(self._cluster, best, self._options.prefer)
+        incumbent = Incumbent(self._cluster, best, valuation)
         base = self._base.by_name()
         for k, (tier, bounds) in enumerate(zip(valuation.tiers, bounds_of_parts(base, results), strict=True)):
             constant = base[tier.name] * (len(results) - 1)
@@ -271,15 +273,17 @@ class _Parts:
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
             bound = sum(bounds) - constant
             # a cost is never negative
-            known.add_bound(tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k])
-        if known.bounds() != valuation.by_name() and not interrupted:
-            until = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
-            with contained(), suppress(OutOfTime), until.enforced():
-                bound_open_tiers(self._problem, known, self._options.seed, until)
+            incumbent.add_bound(
+                tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k]
+            )
+        if incumbent.bounds() != valuation.by_name() and not interrupted:
+            deadline = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
+            with contained(), suppress(OutOfTime), deadline.enforced():
+                bound_open_tiers(self._problem, incumbent, self._options.seed, deadline)
         return RoundResult(
             best,
             valuation,
-            {name: (bound, bound == known.value(name)) for name, bound in known.bounds().items()},
+            {name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()},
             sum(result.variables for result in results),
             sum(result.constraints for result in results),
             interrupted,
@@ -289,7 +293,7 @@ class _Parts:
 
     def _record(self, number: int, part: PartResult) -> PartRecord:
         """Return a part's history in the round's time, starting from greedy's plan or the empty one."""
-        begun = self._begun.get(number, 0.0)
+        begun = self._start_times.get(number, 0.0)
         points = [
             point.model_copy(update={"seconds": round(begun + point.seconds, 3)}) for point in part.points
         ]

@@ -10,7 +10,7 @@ from ...framework.state.state import State
 from ...models.progress import unwatched
 from ..deadline import Deadline, monotonic
 from ..plans.nominations import derive_nominations
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..plans.trivial_bounds import trivial_bound
 
@@ -46,18 +46,18 @@ def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
     best = Outcome()
     if greedy.admissible:
         best = derive_nominations(cluster, State.initial(cluster), greedy.moves, greedy.allocations)
-    valuation = valuate(cluster, best, prefer)
+    valuation = evaluate_outcome(cluster, best, prefer)
     return Unsearched(best, valuation, {t.name: trivial_bound(cluster, t.name) for t in valuation.tiers})
 
 
-def classes(
-    cluster: Cluster, start: float, deadline: Deadline, watch: ProgressListener = unwatched
+def build_with_grace(
+    cluster: Cluster, start: float, deadline: Deadline, listener: ProgressListener = unwatched
 ) -> Problem:
     """Build the classes of a round or part, or raise OutOfTime.
 
     Every bound needs them, so this may overrun the deadline by a share of the time since `start` (monotonic).
     """
-    moment = max(_MIN_GRACE, _GRACE_SHARE * (monotonic() - start))
-    until = max(deadline, Deadline.after(moment))
-    with until.enforced():
-        return build_problem(cluster, until.enforcing(watch))
+    grace = max(_MIN_GRACE, _GRACE_SHARE * (monotonic() - start))
+    extended = max(deadline, Deadline.after(grace))
+    with extended.enforced():
+        return build_problem(cluster, extended.enforcing(listener))

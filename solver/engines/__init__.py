@@ -1,1 +1,1 @@
-"""Engines that run independent pieces of work: in this process, in forked processes or on Dask."""
+"""Engines that run independent tasks: in this process, in forked processes or on Dask."""

@@ -1,10 +1,10 @@
-"""The interface of engines, which run independent tasks ("pieces") and know nothing of rounds.
+"""The interface of engines, which run independent tasks and know nothing of rounds.
 
-    work(shared, piece, report) -> result
+    work(shared, task, report) -> result
 
 Deterministic work gives the same results in every engine. An exception in `work` ends the run. If a process
-dies, its result is `Lost` and the others continue. Engines that support progress forward each `report(news)`
-call to `watch(number, news)`.
+dies, its result is `Lost` and the others continue. Engines that support progress forward each
+`report(progress)` call to `listener(number, progress)`.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ class Engine(Protocol):
     slots: int
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
+        self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
-        """Yield each piece's number and result, in the order in which they are done.
+        """Yield each task's number and result, in order of completion.
 
-        A piece is taken from the iterable when a slot is free. After Ctrl-C no further piece is taken;
-        running pieces are notified and return their partial results, if any.
+        A task is taken from the iterable when a slot is free. After Ctrl-C no further task is taken;
+        running tasks are notified and return their partial results, if any.
         """

@@ -86,27 +86,27 @@ class DaskEngine:
         self.slots = max(slots, 1)
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
+        self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
         # A task, because the scheduler can repeat it; scattered data is lost with the last worker.
-        everywhere = self._submit(bytes, pack(shared))
-        waiting = enumerate(pieces)
+        shared_future = self._submit(bytes, pack(shared))
+        waiting = enumerate(tasks)
         working: dict[str, tuple[int, Any]] = {}
-        done = import_module("distributed").as_completed(loop=self._client.loop)
+        completed = import_module("distributed").as_completed(loop=self._client.loop)
         try:
             while True:
                 while len(working) < self.slots:
                     following = next(waiting, None)
                     if following is None:
                         break
-                    number, piece = following
-                    future = self._submit(run_task, everywhere, pack_task(work, piece))
+                    number, task = following
+                    future = self._submit(run_task, shared_future, pack_task(work, task))
                     working[future.key] = number, future
-                    done.add(future)
+                    completed.add(future)
                 if not working:
                     return
-                future = next(done)
+                future = next(completed)
                 number, _ = working.pop(future.key)
                 yield number, _result(future)
         except KeyboardInterrupt:

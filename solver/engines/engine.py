@@ -33,16 +33,16 @@ def require_engine(options: SolveOptions) -> None:
 
 
 @contextmanager
-def engine_for(options: SolveOptions, pieces: int, *, apart: bool = False) -> Iterator[Engine]:
-    """Open the configured engine; `apart` forces a process per task even with a single slot."""
+def engine_for(options: SolveOptions, n_tasks: int, *, isolated: bool = False) -> Iterator[Engine]:
+    """Open the configured engine; `isolated` forces a process per task even with a single slot."""
     if options.engine == "dask":
         from .dask_engine import open_dask
 
-        with open_dask(options.dask, min(options.workers, pieces)) as engine:
+        with open_dask(options.dask, min(options.workers, n_tasks)) as engine:
             yield engine
     else:
-        slots = min(options.workers, pieces)
-        yield Processes(max(slots, 1)) if apart or slots > 1 else Here()
+        slots = min(options.workers, n_tasks)
+        yield Processes(max(slots, 1)) if isolated or slots > 1 else InProcess()
 
 
 def may_start_processes() -> bool:
@@ -50,21 +50,21 @@ def may_start_processes() -> bool:
     return not multiprocessing.current_process().daemon
 
 
-class Here:
-    """One piece after the other, in this process."""
+class InProcess:
+    """Runs one task after another, in this process."""
 
     slots = 1
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
+        self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
-        for number, piece in enumerate(pieces):
-            yield number, work(shared, piece, partial(watch, number))
+        for number, task in enumerate(tasks):
+            yield number, work(shared, task, partial(listener, number))
 
 
 class Processes:
-    """Each piece in a process of its own.
+    """Runs each task in a separate process.
 
     On Linux a process is forked and shares memory; elsewhere `shared` is pickled.
     """
@@ -77,10 +77,10 @@ class Processes:
         self._signalled: set[Connection] = set()
 
     def run(
-        self, work: Work, shared: Any, pieces: Iterable[Any], watch: PartListener
+        self, work: Work, shared: Any, tasks: Iterable[Any], listener: PartListener
     ) -> Iterator[tuple[int, Any]]:
         """See `Engine`."""
-        waiting = enumerate(pieces)
+        waiting = enumerate(tasks)
         with self._passing_on_interrupts():
             while True:
                 while not self._interrupted and len(self._running) < self.slots:
@@ -92,19 +92,19 @@ class Processes:
                     return
                 ready = set(wait(list(self._running)))
                 for connection in [c for c in self._running if c in ready]:
-                    yield from self._receive(connection, watch)
+                    yield from self._receive(connection, listener)
 
     @contextmanager
     def _passing_on_interrupts(self) -> Iterator[None]:
         """Pass Ctrl-C on to the processes at a safe point, and leave none behind."""
         self._interrupted = False
         self._signalled.clear()
-        in_charge = threading.current_thread() is threading.main_thread()
-        before = signal.signal(signal.SIGINT, self._pass_on) if in_charge else None
+        is_main_thread = threading.current_thread() is threading.main_thread()
+        before = signal.signal(signal.SIGINT, self._pass_on) if is_main_thread else None
         try:
             yield
         finally:
-            if in_charge:
+            if is_main_thread:
                 signal.signal(signal.SIGINT, before)
             for connection, (_, process) in self._running.items():
                 process.kill()
@@ -119,23 +119,23 @@ class Processes:
             if process.is_alive():
                 os.kill(process.pid, signal.SIGINT)
 
-    def _start(self, work: Work, shared: Any, number: int, piece: Any) -> None:
+    def _start(self, work: Work, shared: Any, number: int, task: Any) -> None:
         if self._context.get_start_method() != "fork":
             from .shipping import pack, pack_task, run_task
 
-            work, shared, piece = run_task, pack(shared), pack_task(work, piece)
-        ours, theirs = self._context.Pipe(duplex=False)
-        process = self._context.Process(target=_serve, args=(theirs, work, shared, piece), daemon=True)
+            work, shared, task = run_task, pack(shared), pack_task(work, task)
+        parent_end, child_end = self._context.Pipe(duplex=False)
+        process = self._context.Process(target=_serve, args=(child_end, work, shared, task), daemon=True)
         # Until it installs its own handler, a child would run the parent's on Ctrl-C.
-        with _interrupts_held_back():
+        with _interrupts_blocked():
             process.start()
-            theirs.close()
-            self._running[ours] = number, process
+            child_end.close()
+            self._running[parent_end] = number, process
         # Only this thread blocks SIGINT; another may have received it before the process was registered.
-        if self._interrupted and ours not in self._signalled and process.is_alive():
+        if self._interrupted and parent_end not in self._signalled and process.is_alive():
             os.kill(process.pid, signal.SIGINT)
 
-    def _receive(self, connection: Connection, watch: PartListener) -> Iterator[tuple[int, Any]]:
+    def _receive(self, connection: Connection, listener: PartListener) -> Iterator[tuple[int, Any]]:
         number, process = self._running[connection]
         try:
             kind, content = connection.recv()
@@ -143,8 +143,8 @@ class Processes:
             process.join()
             kind = "interrupted" if self._interrupted else "result"
             content = Lost(InternalError(f"a search process exited with code {process.exitcode}"))
-        if kind == "news":
-            watch(number, content)
+        if kind == "progress":
+            listener(number, content)
             return
         del self._running[connection]
         connection.close()
@@ -156,7 +156,7 @@ class Processes:
 
 
 @contextmanager
-def _interrupts_held_back() -> Iterator[None]:
+def _interrupts_blocked() -> Iterator[None]:
     """Block SIGINT here and in new child processes, which unblock it once they have a handler."""
     if not hasattr(signal, "pthread_sigmask"):
         yield
@@ -190,41 +190,41 @@ class _ParentChannel:
         else:
             raise KeyboardInterrupt
 
-    def news(self, item: Any) -> None:
+    def send_progress(self, item: Any) -> None:
         """Send progress, deferring any interrupt until it is sent."""
         self._sending = True
-        self._connection.send(("news", item))
+        self._connection.send(("progress", item))
         self._sending = False
         if self._signalled:
             self._signalled = False
             raise KeyboardInterrupt
 
-    def last(self, kind: str, content: Any = None) -> None:
+    def send_last(self, kind: str, content: Any = None) -> None:
         """Send the last message; interruptions no longer matter."""
         self._sending = True
         self._connection.send((kind, content))
         self._connection.close()
 
 
-def _serve(connection: Connection, work: Work, shared: Any, piece: Any) -> None:
-    """Do a piece of work in a process of its own and send the result or the error."""
+def _serve(connection: Connection, work: Work, shared: Any, task: Any) -> None:
+    """Run a task in this child process, and send the result or the error."""
     channel = _ParentChannel(connection)
     multiprocessing.current_process().daemon = False  # local search forks short-lived processes
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:
         channel.listen()
-        result = work(shared, piece, channel.news)
+        result = work(shared, task, channel.send_progress)
     except KeyboardInterrupt:
-        channel.last("interrupted")
+        channel.send_last("interrupted")
     except (KubestowError, InternalError) as error:
-        channel.last("error", error)
+        channel.send_last("error", error)
     except Exception as error:
         import traceback
 
         if is_interrupt(error):
-            channel.last("interrupted")
+            channel.send_last("interrupted")
         else:
-            channel.last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
+            channel.send_last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
     else:
-        channel.last("result", result)
+        channel.send_last("result", result)

@@ -34,16 +34,16 @@ def unpack(content: bytes) -> Any:
         raise KubestowError(f"a worker cannot load its task: {error}; install the same code there") from None
 
 
-def pack_task(work: Work, piece: Any) -> bytes:
-    """Serialise a piece of work with the plugins that are registered now."""
-    return pack((ACTIVE, work, piece))
+def pack_task(work: Work, task: Any) -> bytes:
+    """Serialise a task with the plugins that are registered now."""
+    return pack((ACTIVE, work, task))
 
 
-def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda news: None) -> Any:
+def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda progress: None) -> Any:
     """Run the result of `pack_task` on packed shared data."""
-    extensions, work, piece = unpack(task)
+    extensions, work, argument = unpack(task)
     with using(extensions):
-        return work(_unpack_once(shared, *extensions), piece, report)
+        return work(_unpack_once(shared, *extensions), argument, report)
 
 
 @lru_cache(maxsize=1)

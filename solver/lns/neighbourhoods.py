@@ -72,7 +72,7 @@ class Neighbourhoods:
         self._request = self._request.reshape(len(problem.classes), -1)
         self._sizes = np.array([c.size for c in problem.classes], dtype=np.int64)
         usage = [-v.usage for v in problem.victims]
-        self._taken = np.array([*self._request, *usage], dtype=float)
+        self._usage = np.array([*self._request, *usage], dtype=float)
         self._idle = 0
         self._domains = self._domain_keys()
         self._groups = self._group_domains()
@@ -90,16 +90,16 @@ class Neighbourhoods:
         self._unplaced = self._sizes.copy()
         self._capacity = self.variable_index.problem.free_now.astype(float)
         decisive = self.variable_index.decisive
-        here = decisive[x[decisive] != 0]
-        self.follow(here, x[here])
+        nonzero = decisive[x[decisive] != 0]
+        self.follow(nonzero, x[nonzero])
 
     def follow(self, variables: Ints, change: Ints) -> None:
         """Record the change of some counts and evictions."""
         index = self.variable_index
         row = index.row_of(variables)
-        node, coming = index.node_of(variables), row < len(self._sizes)
-        np.subtract.at(self._unplaced, row[coming], change[coming])
-        for r, request in enumerate(self._taken.T):
+        node, is_placement = index.node_of(variables), row < len(self._sizes)
+        np.subtract.at(self._unplaced, row[is_placement], change[is_placement])
+        for r, request in enumerate(self._usage.T):
             np.subtract.at(self._capacity[r], node, request[row] * change)
 
     def draw(self) -> tuple[NeighbourhoodOperator, Ints]:
@@ -134,63 +134,67 @@ class Neighbourhoods:
     # -- operators --
 
     def _any(self, size: int) -> Ints:
-        return self._some(self.variable_index.nodes, size)
+        return self._sample(self.variable_index.nodes, size)
 
     def _scarce(self, size: int) -> Ints:
-        cls = self._lacking()
-        return self._any(size) if cls is None else self._most_free(cls, size)
+        cls = self._unplaced_class()
+        return self._any(size) if cls is None else self._freest_nodes(cls, size)
 
     def _occupied(self, size: int) -> Ints:
-        cls = self._lacking()
+        cls = self._unplaced_class()
         if cls is None:
             return self._any(size)
-        picked = self._some(self.variable_index.standing(cls, self._x), size // 2)
-        return self._with(picked, self._most_free(cls, size), size)
+        picked = self._sample(self.variable_index.nodes_with(cls, self._x), size // 2)
+        return self._filled_up(picked, self._freest_nodes(cls, size), size)
 
     def _evicting(self, size: int) -> Ints:
-        left = np.unique(self.variable_index.victim_node[self._x[self.variable_index.evictions] > 0])
-        picked = self._some(left, size // 2)
-        cls = self._lacking()
-        return self._with(picked, self._any(size) if cls is None else self._most_free(cls, size), size)
+        evicting = np.unique(self.variable_index.victim_node[self._x[self.variable_index.evictions] > 0])
+        picked = self._sample(evicting, size // 2)
+        cls = self._unplaced_class()
+        return self._filled_up(
+            picked, self._any(size) if cls is None else self._freest_nodes(cls, size), size
+        )
 
     def _domain(self, size: int) -> Ints:
         ids = self._domains[int(self._random.integers(len(self._domains)))]
-        here = ids[self.variable_index.nodes]
+        domains = ids[self.variable_index.nodes]
         domain = self._random.choice(self._reached(ids))
-        return self._some(self.variable_index.nodes[here == domain], size)
+        return self._sample(self.variable_index.nodes[domains == domain], size)
 
     def _group(self, size: int) -> Ints:
         """One or two whole domains that a group may choose; groups with unplaced members are preferred."""
-        lacking = [k for k, (classes, _) in enumerate(self._groups) if self._unplaced[classes].any()]
+        incomplete = [k for k, (classes, _) in enumerate(self._groups) if self._unplaced[classes].any()]
         every = list(range(len(self._groups)))
-        pool = lacking if lacking and self._random.random() < self.params.group_preference else every
+        pool = incomplete if incomplete and self._random.random() < self.params.group_preference else every
         _, ids = self._groups[pool[int(self._random.integers(len(pool)))]]
-        here = ids[self.variable_index.nodes]
-        chosen = self._some(self._reached(ids), 1 + int(self._random.integers(2)))
-        return self.variable_index.nodes[np.isin(here, chosen)][: self.params.max_size]
+        domains = ids[self.variable_index.nodes]
+        chosen = self._sample(self._reached(ids), 1 + int(self._random.integers(2)))
+        return self.variable_index.nodes[np.isin(domains, chosen)][: self.params.max_size]
 
-    def _lacking(self) -> int | None:
+    def _unplaced_class(self) -> int | None:
         """Draw a class in proportion to its unplaced pods; None if all pods are placed."""
         total = self._unplaced.sum()
         if total <= 0:
             return None
         return int(self._random.choice(len(self._unplaced), p=self._unplaced / total))
 
-    def _most_free(self, cls: int, size: int) -> Ints:
+    def _freest_nodes(self, cls: int, size: int) -> Ints:
         """Draw the nodes whose free capacity comes closest to fitting a pod of a class, with noise."""
         request = self._request[cls]
-        asked = np.flatnonzero(request > 0)
+        requested = np.flatnonzero(request > 0)
         nodes = np.flatnonzero(self.variable_index.problem.classes[cls].mask)
         share = np.ones(len(nodes))
-        if len(asked):
-            share = np.minimum(self._capacity[np.ix_(asked, nodes)] / request[asked, None], 1.0).min(axis=0)
+        if len(requested):
+            share = np.minimum(self._capacity[np.ix_(requested, nodes)] / request[requested, None], 1.0).min(
+                axis=0
+            )
         share += self._random.gumbel(size=len(nodes)) * self._random.choice(self.params.noises)
         return nodes[np.argsort(-share, kind="stable")[:size]]
 
-    def _with(self, picked: Ints, others: Ints, size: int) -> Ints:
+    def _filled_up(self, picked: Ints, others: Ints, size: int) -> Ints:
         return np.concatenate((picked, others[~np.isin(others, picked)]))[:size]
 
-    def _some(self, nodes: Ints, size: int) -> Ints:
+    def _sample(self, nodes: Ints, size: int) -> Ints:
         return self._random.choice(nodes, size=min(size, len(nodes)), replace=False)
 
     def _domain_keys(self) -> list[Ints]:
@@ -199,23 +203,23 @@ class Neighbourhoods:
         cluster = problem.cluster
         keys = {c.topology_key for cls in problem.classes for c in hard_constraints(cluster, cls.pod)}
         keys |= {key for group in groups(cluster) for key in group.topology_keys}
-        found = [np.asarray(cluster.domains(key).ids, dtype=np.int64) for key in sorted(keys)]
-        return [ids for ids in found if 1 < len(self._reached(ids)) < len(self.variable_index.nodes) / 2]
+        divisions = [np.asarray(cluster.domains(key).ids, dtype=np.int64) for key in sorted(keys)]
+        return [ids for ids in divisions if 1 < len(self._reached(ids)) < len(self.variable_index.nodes) / 2]
 
     def _reached(self, ids: Ints) -> Ints:
         """Return the domains that contain a node of the model."""
-        here = ids[self.variable_index.nodes]
-        return np.unique(here[here >= 0])
+        domains = ids[self.variable_index.nodes]
+        return np.unique(domains[domains >= 0])
 
     def _group_domains(self) -> list[tuple[Ints, Ints]]:
         """Classes of each group that has pending pods and a topology key, and the domains by node."""
         problem = self.variable_index.problem
         class_of = {i: c.index for c in problem.classes for i in c.pods}
-        found = []
+        group_domains = []
         for group in groups(problem.cluster):
             classes = sorted({class_of[i] for i in group.pending if i in class_of})
             for key in group.topology_keys if classes else ():
                 ids = np.asarray(problem.cluster.domains(key).ids, dtype=np.int64)
                 if len(self._reached(ids)):
-                    found.append((np.array(classes, dtype=np.int64), ids))
-        return found
+                    group_domains.append((np.array(classes, dtype=np.int64), ids))
+        return group_domains

@@ -62,7 +62,7 @@ class _Step:
     def search(self) -> StepResult:
         """Search the submodel, within the solver's limits."""
         result = cpsat.solve(self.solver, self.submodel.model, if_infeasible="no_solution")
-        return StepResult(cpsat.values(self.solver) if result.found else None, result.optimal)
+        return StepResult(cpsat.values(self.solver) if result.has_solution else None, result.optimal)
 
 
 class LargeNeighbourhoodSearch:
@@ -81,7 +81,7 @@ class LargeNeighbourhoodSearch:
         self,
         names: Sequence[str],
         counts: Mapping[tuple[int, int], int],
-        leaving: Mapping[int, int],
+        evictions: Mapping[int, int],
         seconds: float,
         vector: Sequence[str] = (),
     ) -> bool:
@@ -101,7 +101,7 @@ class LargeNeighbourhoodSearch:
         self._tiers = np.array([model.cost(name) for name in vector or names if name in model.goals])
         below = list(vector)[list(vector).index(names[-1]) + 1 :] if vector and names else []
         self._below = [model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)]
-        if model.complete(counts, leaving, names, seconds) is not Completion.COMPLETE:
+        if model.complete(counts, evictions, names, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
         self._neighbourhoods.start(self.point)
@@ -110,12 +110,12 @@ class LargeNeighbourhoodSearch:
     def _homes(self, rows: Rows) -> Ints:
         """Return the node of each auxiliary variable that rows link to a single node, else -1."""
         nodes = self.variable_index.node_of(rows.terms.column)
-        mine = nodes >= 0
-        least, most = extremes(rows.terms.row[mine], nodes[mine], len(rows.floor))
+        has_node = nodes >= 0
+        lowest, highest = extremes(rows.terms.row[has_node], nodes[has_node], len(rows.floor))
         row = self._auxiliary.row
-        single = least[row] == most[row]
-        least, most = extremes(self._auxiliary.column[single], least[row[single]], len(rows.low))
-        return np.where(least == most, least, -1)
+        single = lowest[row] == highest[row]
+        lowest, highest = extremes(self._auxiliary.column[single], lowest[row[single]], len(rows.low))
+        return np.where(lowest == highest, lowest, -1)
 
     @property
     def stall_limit(self) -> int:
@@ -132,22 +132,22 @@ class LargeNeighbourhoodSearch:
         """The current point as a solution."""
         return self.variable_index.solution(self._submodels.x)
 
-    def run(self, until: Deadline) -> Generator[bool, None, None]:
+    def run(self, deadline: Deadline) -> Generator[bool, None, None]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
         workers = self._options.workers
         running: dict[Future[StepResult], _Step] = {}
         self._stopped.clear()
         pool = thread_pool(workers)
         try:
-            while not until.expired:
+            while not deadline.expired:
                 while len(running) < workers:
-                    step = self._draw(until.remaining)
+                    step = self._draw(deadline.remaining)
                     if step is None:
                         break
                     running[pool.submit(self._search, step)] = step
                 if not running:
                     return
-                done, _ = wait(running, timeout=max(until.remaining, 0.0), return_when=FIRST_COMPLETED)
+                done, _ = wait(running, timeout=max(deadline.remaining, 0.0), return_when=FIRST_COMPLETED)
                 for future in done:
                     yield self._take(running.pop(future), future.result())
         finally:
@@ -168,7 +168,7 @@ class LargeNeighbourhoodSearch:
 
     def _step(self, operator: NeighbourhoodOperator, submodel: Submodel, seconds: float) -> _Step:
         base = self._submodels.x[submodel.variables]
-        submodel.aim(self._objective(submodel))
+        submodel.set_objective(self._objective(submodel))
         if self._steps % self._params.unhinted_every:
             submodel.model.proto.solution_hint.vars.extend(range(len(base)))
             submodel.model.proto.solution_hint.values.extend(base.tolist())
@@ -183,12 +183,14 @@ class LargeNeighbourhoodSearch:
         if not self._below:
             return self._cost
         variables, span = submodel.variables, submodel.high - submodel.low
-        ties = np.sum([rank * cost[variables] for rank, cost in enumerate(reversed(self._below), 1)], axis=0)
-        scale = int(np.abs(ties) @ span) + 1
+        lower_tiers = np.sum(
+            [rank * cost[variables] for rank, cost in enumerate(reversed(self._below), 1)], axis=0
+        )
+        scale = int(np.abs(lower_tiers) @ span) + 1
         if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
             return self._cost
         objective = np.zeros_like(self._cost)
-        objective[variables] = scale * self._cost[variables] + ties
+        objective[variables] = scale * self._cost[variables] + lower_tiers
         return objective
 
     def _worsens(self, variables: Ints, change: Ints) -> bool:
@@ -202,15 +204,15 @@ class LargeNeighbourhoodSearch:
         Variables of other nodes stay fixed: violations there depend on evictions there. If a group is
         evicted whole, the evictions of its members elsewhere are free, too.
         """
-        tied, elsewhere = self.variable_index.leaving_with(nodes)
+        unit_evictions, elsewhere = self.variable_index.unit_evictions(nodes)
         free = self.variable_index.on(nodes)
-        free = ring = np.concatenate((free, np.setdiff1d(tied, free)))
-        here = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
-        here[nodes] = here[elsewhere] = here[-1] = True
+        free = ring = np.concatenate((free, np.setdiff1d(unit_evictions, free)))
+        is_freed = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
+        is_freed[nodes] = is_freed[elsewhere] = is_freed[-1] = True
         for _ in range(self._params.max_distance):
-            found, _ = entries(self._auxiliary.start, self._submodels.rows_at(ring))
-            ring = np.setdiff1d(self._auxiliary.column[found], free)
-            ring = ring[here[self._home[ring]]]
+            positions, _ = entries(self._auxiliary.start, self._submodels.rows_at(ring))
+            ring = np.setdiff1d(self._auxiliary.column[positions], free)
+            ring = ring[is_freed[self._home[ring]]]
             if len(ring) == 0 or len(free) + len(ring) > self._params.max_free:
                 break
             free = np.concatenate((free, ring))
@@ -221,33 +223,35 @@ class LargeNeighbourhoodSearch:
 
     def _take(self, step: _Step, result: StepResult) -> bool:
         """Accept a solution that is no worse; return whether it is better."""
-        found = result.values
+        values = result.values
         gain = False
-        if found is not None:
-            changed = np.flatnonzero(found != step.base)
+        if values is not None:
+            changed = np.flatnonzero(values != step.base)
             variables = step.submodel.variables[changed]
-            better = int(self._cost[variables] @ (found - step.base)[changed])
-            worse = self._worsens(variables, (found - step.base)[changed])
+            better = int(self._cost[variables] @ (values - step.base)[changed])
+            worse = self._worsens(variables, (values - step.base)[changed])
             if len(changed) and not worse and (self.point[variables] == step.base[changed]).all():
-                rows = self._submodels.move(variables, found[changed])
+                rows = self._submodels.move(variables, values[changed])
                 if len(self._submodels.broken(rows)):
                     self._submodels.move(variables, step.base[changed])
                 else:
                     gain = better < 0
-                    self._follow(variables, (found - step.base)[changed])
+                    self._follow(variables, (values - step.base)[changed])
         self._neighbourhoods.learn(step.operator, cpsat.spent(step.solver), gain=gain, proven=result.proven)
         return gain
 
     def _follow(self, variables: Ints, change: Ints) -> None:
-        mine = self._decisive[variables]
-        self._neighbourhoods.follow(variables[mine], change[mine])
+        is_decisive = self._decisive[variables]
+        self._neighbourhoods.follow(variables[is_decisive], change[is_decisive])
 
 
-def _columns(rows: Rows, kept: np.ndarray) -> Sparse:
+def _columns(rows: Rows, selected: np.ndarray) -> Sparse:
     """Return the kept variables of each row, from both terms and conditions."""
     row = np.concatenate((rows.terms.row, rows.literals.row))
     column = np.concatenate((rows.terms.column, rows.literals.column))
-    mine = kept[column]
-    order = np.argsort(row[mine], kind="stable")
-    start = np.concatenate(([0], np.cumsum(np.bincount(row[mine], minlength=len(rows.floor)))))
-    return Sparse(start.astype(np.int64), column[mine][order], np.ones(int(mine.sum()), dtype=np.int64))
+    is_selected = selected[column]
+    order = np.argsort(row[is_selected], kind="stable")
+    start = np.concatenate(([0], np.cumsum(np.bincount(row[is_selected], minlength=len(rows.floor)))))
+    return Sparse(
+        start.astype(np.int64), column[is_selected][order], np.ones(int(is_selected.sum()), dtype=np.int64)
+    )

@@ -91,9 +91,9 @@ class LocalSearch:
         hint = self._with_pinned(hint or Assignment(homes, np.zeros_like(homes)))
         return self._offer(self._walk(walk).construct(hint, deadline))
 
-    def adopt(self, hint: Assignment, rival: Sequence[int], deadline: Deadline) -> bool:
-        """Repair a hint for the first tiers, whose costs should beat `rival`; return whether that gained."""
-        return self._offer(self._walk(0).adopt(self._with_pinned(hint), rival, deadline))
+    def adopt(self, hint: Assignment, alternative: Sequence[int], deadline: Deadline) -> bool:
+        """Repair a hint for the first tiers, whose costs should beat `alternative`; return if it gained."""
+        return self._offer(self._walk(0).adopt(self._with_pinned(hint), alternative, deadline))
 
     def improve(self, tier: int, deadline: Deadline, walk: int = 0) -> bool:
         """Search one tier of the best solution; return whether that gained."""

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 # matching another solution, and at most.
 _FIRST_PATIENCE: Final = 16
 _QUICK_PATIENCE: Final = 64
-_RIVAL_PATIENCE: Final = 2_048
+_ALTERNATIVE_PATIENCE: Final = 2_048
 _MAX_PATIENCE: Final = 8_192
 # Steps, and items of other tasks, between two looks at the deadline.
 _BATCH: Final = 8_000
@@ -146,12 +146,12 @@ class Walk:
         self._clear(hint, 0)
         return self._rebuild(0, hint, deadline)
 
-    def adopt(self, hint: Assignment, rival: Sequence[int], deadline: Deadline) -> Solution | None:
+    def adopt(self, hint: Assignment, alternative: Sequence[int], deadline: Deadline) -> Solution | None:
         """Repair a nearly valid assignment of the first tiers, and rebuild the others.
 
-        `rival` holds costs of those first tiers; a worse result gives None.
+        `alternative` holds costs of those first tiers; a worse result gives None.
         """
-        s, tier = self.state, len(rival)
+        s, tier = self.state, len(alternative)
         self._clear(hint, tier)
         items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
         items = items[np.lexsort((-s.share[s.item_class[items]], s.home[items] == OUT))]
@@ -164,12 +164,12 @@ class Walk:
             while self._run(search.MEND, mendable, overload):
                 pass
             if s.exceeded.any() and not s.cost[0]:
-                self._run(search.REPAIR, items[:0], 0, _RIVAL_PATIENCE)
+                self._run(search.REPAIR, items[:0], 0, _ALTERNATIVE_PATIENCE)
         if s.cost[0] or s.exceeded.any():
             return None
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
-        self._regain(items[hint.nodes[items] != OUT], tuple(rival), deadline.fraction(0.7))
-        if self._costs()[:tier] > tuple(rival):
+        self._regain(items[hint.nodes[items] != OUT], tuple(alternative), deadline.fraction(0.7))
+        if self._costs()[:tier] > tuple(alternative):
             return None
         return self._rebuild(tier, hint, deadline)
 
@@ -179,17 +179,17 @@ class Walk:
         self._assign(Assignment(np.where(s.movable, s.home, hint.nodes), np.where(s.movable, 0, hint.cards)))
         self._park(tier)
 
-    def _regain(self, wanted: Ints, rival: tuple[int, ...], deadline: Deadline) -> None:
+    def _regain(self, wanted: Ints, alternative: tuple[int, ...], deadline: Deadline) -> None:
         """Bring back the `wanted` items that are absent, or others, until the first tiers beat a rival.
 
         Unlike a search of one tier, this keeps the costs of all those tiers in every move.
         """
-        s, tier, patience = self.state, len(rival), _FIRST_PATIENCE
+        s, tier, patience = self.state, len(alternative), _FIRST_PATIENCE
         s.floor[tier] = -1
-        self._set_prices(rival[:-1])
-        while patience <= _RIVAL_PATIENCE:
+        self._set_prices(alternative[:-1])
+        while patience <= _ALTERNATIVE_PATIENCE:
             absent = self._random.permutation(wanted[s.node[wanted] == OUT])
-            behind = [k for k, cost in enumerate(self._costs()[:tier], start=1) if cost > rival[k - 1]]
+            behind = [k for k, cost in enumerate(self._costs()[:tier], start=1) if cost > alternative[k - 1]]
             if not behind and patience > _QUICK_PATIENCE:
                 return
             self._run(search.INSERT, absent, tier, patience, _BATCH)
@@ -326,7 +326,7 @@ class Walk:
             if prices is not None:
                 relative = (prices / s.scale[: prices.shape[1]]).sum(axis=1)
                 s.unit_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
-                self._footprint = _least_footprints(s)
+                self._footprint = _min_footprints(s)
         return prices is not None
 
     def _replace(self, tier: int, patience: int, deadline: Deadline) -> bool:
@@ -368,7 +368,7 @@ class Walk:
             absent = absent[self._run(search.INSERT, absent, tier, patience, steps) :]
 
 
-def _least_footprints(s: SearchArrays) -> FloatVector:
+def _min_footprints(s: SearchArrays) -> FloatVector:
     """Return the footprint of each class on the cheapest of a sample of its nodes."""
     footprints = np.full(len(s.size), np.inf)
     for node in range(0, len(s.free), 1 + len(s.free) // _PRICED_NODES):

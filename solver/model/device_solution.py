@@ -32,7 +32,7 @@ class ChoiceSolution:
 
     choice: ClaimAssignment
     pods: Mapping[tuple[Any, int, int], int]
-    taken: tuple[tuple[DeviceCount, int], ...]
+    device_counts: tuple[tuple[DeviceCount, int], ...]
 
 
 @dataclass(frozen=True)
@@ -55,8 +55,8 @@ def read_devices(
 
     def read(choice: ClaimAssignment) -> ChoiceSolution:
         pods = {key: value(terms) for key, terms in choice.alternatives.items()}
-        taken = tuple((t, n) for t in choice.device_counts if (n := value(t.count)))
-        return ChoiceSolution(choice, {key: n for key, n in pods.items() if n}, taken)
+        device_counts = tuple((t, n) for t in choice.device_counts if (n := value(t.count)))
+        return ChoiceSolution(choice, {key: n for key, n in pods.items() if n}, device_counts)
 
     def holds(literal: cp_model.IntVar) -> bool:
         return value(Terms().add(literal, 1)) == 1
@@ -67,7 +67,11 @@ def read_devices(
         if counts.get(key)
     }
     return DeviceSolution(
-        private={key: found for key, found in private.items() if any(one.pods for one in found)},
+        private={
+            key: solutions
+            for key, solutions in private.items()
+            if any(solution.pods for solution in solutions)
+        },
         common={
             key: read(choice) for (key, _), (choice, literal) in variables.common.items() if holds(literal)
         },
@@ -76,7 +80,7 @@ def read_devices(
     )
 
 
-def hand_out(
+def allocate_devices(
     problem: Problem,
     devices: DeviceProblem,
     solution: DeviceSolution,
@@ -110,16 +114,21 @@ def _deallocated(
     problem: Problem, devices: DeviceProblem, solution: DeviceSolution, victims: frozenset[int]
 ) -> tuple[int, ...]:
     """Leave out claims whose devices no pod needs, and those that leaving pods deallocate."""
-    wanted = {t.kind.holder for found in solution.private.values() for one in found for t, _ in one.taken}
-    wanted |= {t.kind.holder for one in solution.common.values() for t, _ in one.taken}
-    wanted |= set(solution.common)
-    shared_now = any(kind.shared for kind in devices.kinds) or any(k.device.counters for k in devices.kinds)
+    needed_claims = {
+        t.kind.holder
+        for solutions in solution.private.values()
+        for choice in solutions
+        for t, _ in choice.device_counts
+    }
+    needed_claims |= {t.kind.holder for choice in solution.common.values() for t, _ in choice.device_counts}
+    needed_claims |= set(solution.common)
+    has_shared = any(kind.shared for kind in devices.kinds) or any(k.device.counters for k in devices.kinds)
     keys = claim_keys(problem.cluster)
     chosen = []
     for key in sorted(solution.released):
         consumers = devices.claims.reserved.get(key, frozenset())
-        by_itself = bool(consumers) and consumers <= victims
-        if (key in wanted or shared_now) and not by_itself:
+        is_implicit = bool(consumers) and consumers <= victims
+        if (key in needed_claims or has_shared) and not is_implicit:
             chosen.append(keys.index(key))
     return tuple(chosen)
 
@@ -136,12 +145,12 @@ class _Stock:
         self.node = solution.choice.node
         self.devices: dict[_Key, deque[Pick]] = {}
 
-    def add(self, taken: DeviceCount, device: Device) -> None:
+    def add(self, count: DeviceCount, device: Device) -> None:
         """Add a device."""
         pick = Pick(
-            taken.alternative, device, taken.alternative.consumption(device) if device.shared else None
+            count.alternative, device, count.alternative.consumption(device) if device.shared else None
         )
-        self.devices.setdefault((taken.value, taken.request, taken.rank), deque()).append(pick)
+        self.devices.setdefault((count.value, count.request, count.rank), deque()).append(pick)
 
     def has(self, device: Device) -> bool:
         """Whether the device is for this claim."""
@@ -158,29 +167,29 @@ class _Stock:
     def serve(self) -> Iterator[list[Pick]]:
         """Yield the devices of one pod after the other."""
         requests = range(len(self.solution.choice.spec.requests))
-        left = dict(self.solution.pods)
-        for value in list(dict.fromkeys(value for value, _, _ in left)):
-            first = next(r for v, r, _ in left if v == value)
-            pods = sum(n for (v, r, _), n in left.items() if v == value and r == first)
+        remaining = dict(self.solution.pods)
+        for value in list(dict.fromkeys(value for value, _, _ in remaining)):
+            first = next(r for v, r, _ in remaining if v == value)
+            pods = sum(n for (v, r, _), n in remaining.items() if v == value and r == first)
             for _ in range(pods):
-                yield [pick for r in requests for pick in self._request(left, value, r)]
+                yield [pick for r in requests for pick in self._request(remaining, value, r)]
 
-    def _request(self, left: dict[_Key, int], value: Any, r: int) -> list[Pick]:
+    def _request(self, remaining: dict[_Key, int], value: Any, r: int) -> list[Pick]:
         """Give one pod the devices of a request, from the first alternative that still has pods to serve.
 
         A device's shares are consecutive. If a request may not use a device twice, the device has at most one
         share per pod, so with k pods left every k-th share is on a different device.
         """
-        key = next(k for k, n in left.items() if k[0] == value and k[1] == r and n > 0)
-        left[key] -= 1
+        key = next(k for k, n in remaining.items() if k[0] == value and k[1] == r and n > 0)
+        remaining[key] -= 1
         picks = self.devices[key]
-        want = picks[0].alternative
-        number = len(picks) // (left[key] + 1) if want.all_devices else want.count
-        apart = left[key] + 1 if any(pick.device.shared for pick in picks) else 1
-        found = [picks[k * apart] for k in range(number)]
+        alternative = picks[0].alternative
+        number = len(picks) // (remaining[key] + 1) if alternative.all_devices else alternative.count
+        stride = remaining[key] + 1 if any(pick.device.shared for pick in picks) else 1
+        selected = [picks[k * stride] for k in range(number)]
         for k in reversed(range(number)):
-            del picks[k * apart]
-        return found
+            del picks[k * stride]
+        return selected
 
 
 class _DevicePool:
@@ -194,35 +203,35 @@ class _DevicePool:
         """Take the devices for all claims that a pod brings, without those for `adminAccess`."""
         stocks = [_Stock(solution) for solution in solutions]
         for stock in stocks:
-            for taken, number in stock.solution.taken:
-                if not taken.alternative.admin:
-                    self._take(stock, taken, number)
+            for count, number in stock.solution.device_counts:
+                if not count.alternative.admin:
+                    self._take(stock, count, number)
         return stocks
 
-    def _take(self, stock: _Stock, taken: DeviceCount, number: int) -> None:
-        free = [d for d in self._of(taken, stock.node) if taken.kind.shared or d.number not in self._given]
+    def _take(self, stock: _Stock, count: DeviceCount, number: int) -> None:
+        free = [d for d in self._of(count, stock.node) if count.kind.shared or d.number not in self._given]
         for k in range(number):
-            device = free[0] if taken.kind.shared else free[k]
+            device = free[0] if count.kind.shared else free[k]
             self._given.add(device.number)
-            stock.add(taken, device)
+            stock.add(count, device)
 
     def take_for_admin(self, stocks: Sequence[_Stock]) -> None:
         """Choose devices for `adminAccess`: none twice, none of later claims, unallocated ones first."""
         for k, stock in enumerate(stocks):
-            for taken, number in stock.solution.taken:
-                if not taken.alternative.admin:
+            for count, number in stock.solution.device_counts:
+                if not count.alternative.admin:
                     continue
                 for _ in range(number):
-                    apart = [
+                    available = [
                         d
-                        for d in self._of(taken, stock.node)
-                        if taken.kind.shared
+                        for d in self._of(count, stock.node)
+                        if count.kind.shared
                         or not (stock.has(d) or any(later.gives(d) for later in stocks[k + 1 :]))
                     ]
-                    stock.add(taken, min(apart, key=lambda d: (d.number in self._given, d.number)))
+                    stock.add(count, min(available, key=lambda d: (d.number in self._given, d.number)))
 
-    def _of(self, taken: DeviceCount, node: int) -> list[Device]:
+    def _of(self, count: DeviceCount, node: int) -> list[Device]:
         """Return a kind's devices on the node that match the request."""
         return [
-            d for d in self._devices.matching(taken.alternative, node) if self._devices.kind(d) is taken.kind
+            d for d in self._devices.matching(count.alternative, node) if self._devices.kind(d) is count.kind
         ]

@@ -1,6 +1,6 @@
-"""One CP-SAT model of a round over its life: tiers are fixed, cuts added, hints replaced, solved again.
+"""The CP-SAT model of a round, which is solved repeatedly with other tier ranges, cuts and hints.
 
-The traps of CP-SAT 9.15 are handled here and nowhere else (docs/dependencies.md): the presolve
+The known problems of CP-SAT 9.15 are handled here and nowhere else (docs/dependencies.md): the presolve
 setting that keeps enforced rows, the symmetry setting that keeps a complete hint, integers read from
 variables.
 """
@@ -80,7 +80,7 @@ class RoundModel:
 
     problem: Problem
     options: SolveOptions
-    watch: ProgressListener = unwatched
+    listener: ProgressListener = unwatched
     context: Context = field(init=False)
     goals: dict[str, Goal] = field(init=False)
     values: Ints | None = field(default=None, init=False)
@@ -89,9 +89,9 @@ class RoundModel:
         self._rows: Rows | None = None
         self._submodels: Submodels | None = None
         self._read_constraints = 0
-        self._held: dict[str, int] = {}  # the constraint of each tier that `hold` has limited
+        self._range_rows: dict[str, int] = {}  # the constraint of each tier that `set_ranges` has limited
         self.reading_seconds = 0.0
-        self.context = encode(self.problem, self.options.prefer, self.watch)
+        self.context = encode(self.problem, self.options.prefer, self.listener)
         self.goals = {g.name: g for g in self.context.goals}
 
     @property
@@ -109,9 +109,9 @@ class RoundModel:
         """The model as sparse rows, with all that was added to it so far."""
         rows, first = self._rows, self._read_constraints
         if rows is None or first < self.constraints:
-            known = 0 if rows is None else len(rows.low)
+            n_read = 0 if rows is None else len(rows.low)
             start = monotonic()
-            new = rows_of(self.context.model, first, known, self.watch)
+            new = rows_of(self.context.model, first, n_read, self.listener)
             self.reading_seconds = max(self.reading_seconds, monotonic() - start)
             self._rows = rows = new if rows is None else rows.joined(new)
             self._read_constraints = self.constraints
@@ -120,9 +120,9 @@ class RoundModel:
     def cost(self, name: str) -> Ints:
         """Coefficient of each variable in a tier, to be minimised; the tier's constant is not in it."""
         terms, sign = self.goals[name].terms, -1 if self.goals[name].sense == "max" else 1
-        found = np.zeros(self.variables, dtype=np.int64)
-        np.add.at(found, [v.index for v in terms.variables], [sign * c for c in terms.coefficients])
-        return found
+        cost = np.zeros(self.variables, dtype=np.int64)
+        np.add.at(cost, [v.index for v in terms.variables], [sign * c for c in terms.coefficients])
+        return cost
 
     def fix(self, name: str, value: int) -> None:
         """Require a tier to be no worse than a value that a replayed plan attains."""
@@ -131,20 +131,20 @@ class RoundModel:
         model = self.context.model
         model.add(expression >= value if goal.sense == "max" else expression <= value)
 
-    def hold(self, ranges: Mapping[str, tuple[int | None, int | None]]) -> None:
+    def set_ranges(self, ranges: Mapping[str, tuple[int | None, int | None]]) -> None:
         """Keep some tiers within (lowest, highest) values, in place of the ranges of the previous call."""
         proto = self.context.model.proto
-        for name in (name for name in {**self._held, **ranges} if name in self.goals):
+        for name in (name for name in {**self._range_rows, **ranges} if name in self.goals):
             terms, values = self.goals[name].terms, ranges.get(name, (None, None))
             low, high = (
                 end if v is None else v - terms.constant for v, end in zip(values, _ANY, strict=True)
             )
-            if name not in self._held:
-                self._held[name] = self.constraints
+            if name not in self._range_rows:
+                self._range_rows[name] = self.constraints
                 add_row(self.context.model, terms.coefficients, terms.variables, low, high)
-            elif list(domain := proto.constraints[self._held[name]].linear.domain) != [low, high]:
+            elif list(domain := proto.constraints[self._range_rows[name]].linear.domain) != [low, high]:
                 domain[0], domain[1] = low, high
-                if self._rows is not None and self._held[name] < self._read_constraints:
+                if self._rows is not None and self._range_rows[name] < self._read_constraints:
                     self._rows, self._read_constraints = None, 0
 
     def add_nogood(self, conflict: Component, relaxing: Component, solution: Solution) -> None:
@@ -159,14 +159,14 @@ class RoundModel:
             if key[0] in component.classes:
                 yield variable, solution.counts.get(key, 0)
         for v in sorted(component.victims):
-            yield self.context.evictions[v], solution.leaving.get(v, 0)
+            yield self.context.evictions[v], solution.evictions.get(v, 0)
         devices = device_variables(self.context)
         if component.choosing and devices is not None and solution.devices is not None:
             yield from zip(devices.decision_variables(), solution.devices.values, strict=True)
 
     def _outside(self, variable: cp_model.IntVar, value: int, *, fewer: bool) -> list[cp_model.IntVar]:
         """Return literals of which one must hold for the variable to exceed a value, or fall below it."""
-        # a list of its own: CP-SAT's repeated fields do not count from the end, [-1] is 0
+        # Copy to a list: CP-SAT's repeated fields return 0 for a negative index.
         low, *_, high = list(variable.proto.domain)
         ranges = [(value + 1, high)] + [(low, value - 1)] * fewer
         literals = []
@@ -188,7 +188,7 @@ class RoundModel:
     def complete(
         self,
         counts: Mapping[tuple[int, int], int],
-        leaving: Mapping[int, int],
+        evictions: Mapping[int, int],
         names: Sequence[str],
         seconds: float,
     ) -> Completion:
@@ -197,7 +197,7 @@ class RoundModel:
         On success, they are the model's `values`, from which the next search starts.
         """
         submodels = self.submodels
-        submodels.move_to(self.variable_index.values(counts, leaving, self.variables))
+        submodels.move_to(self.variable_index.values(counts, evictions, self.variables))
         self.values = None
         others = np.ones(self.variables, dtype=bool)
         others[self.variable_index.decisive] = False
@@ -205,11 +205,11 @@ class RoundModel:
             submodel = submodels.extract(np.flatnonzero(others))
             if submodel is None:
                 return Completion.REFUSED
-            submodel.aim(self.sum_of(names))
+            submodel.set_objective(self.sum_of(names))
             solver = self.new_solver(min(seconds, max(1.0, COMPLETING * seconds)))
             solver.parameters.num_workers = 1
             result = cpsat.solve(solver, submodel.model, if_infeasible="proof")
-            if not result.found:
+            if not result.has_solution:
                 return Completion.REFUSED if result.infeasible else Completion.OUT_OF_TIME
             submodels.move(submodel.variables, cpsat.values(solver))
         if len(submodels.broken()):
@@ -229,7 +229,7 @@ class RoundModel:
         self,
         names: Sequence[str],
         seconds: float,
-        watch: Callable[[int | None, int | None], None],
+        listener: Callable[[int | None, int | None], None],
         workers: int = 0,
     ) -> SearchResult:
         """Optimise adjacent tiers as one weighted sum, whose `weights` the caller keeps in range.
@@ -247,14 +247,14 @@ class RoundModel:
         solver.parameters.num_workers = workers or self.options.workers
 
         def report(best: cpsat.Incumbent) -> None:
-            watch(sum_of.first_value(best.objective_value), sum_of.first_bound(best.bound))
+            listener(sum_of.first_value(best.objective_value), sum_of.first_bound(best.bound))
 
         result = cpsat.solve(
             solver, model, if_infeasible="proof", if_interrupted="return", on_solution=report
         )
         if result.invalid:
             raise InternalError(f"invalid model: {model.validate()}")
-        solution = self.solution(cpsat.values(solver)) if result.found else None
+        solution = self.solution(cpsat.values(solver)) if result.has_solution else None
         bound = None if result.bound is None else sum_of.first_bound(result.bound)
         return SearchResult(solution, bound, result.optimal, result.infeasible, result.interrupted)
 
@@ -301,11 +301,11 @@ class WeightedSum:
 
 def weights(goals: Sequence[Goal]) -> list[int]:
     """Weights that put each tier above all that follow it: w_k = w_{k+1}·(range_{k+1} + 1)."""
-    found = [1]
+    factors = [1]
     for goal in reversed(goals[1:]):
         low, high = _cost_range(goal)
-        found.append(found[-1] * (high - low + 1))
-    return found[::-1]
+        factors.append(factors[-1] * (high - low + 1))
+    return factors[::-1]
 
 
 def weighted_range(goals: Sequence[Goal]) -> int:
@@ -313,17 +313,19 @@ def weighted_range(goals: Sequence[Goal]) -> int:
     return math.prod(1 + high - low for low, high in map(_cost_range, goals))
 
 
-def together(goals: Mapping[str, Goal], names: Sequence[str], *, apart: bool) -> list[str]:
+def combinable_tiers(
+    goals: Mapping[str, Goal], names: Sequence[str], *, separate_placements: bool
+) -> list[str]:
     """Return the first tiers, to be searched as one sum: as many as its range allows.
 
-    With `apart`, tiers that count placed pods are searched alone. Tiers that are no goals of the model add
-    nothing to the range.
+    With `separate_placements`, tiers that count placed pods are searched alone. Tiers that the model lacks
+    add nothing to the range.
     """
     group = [names[0]]
     for name in names[1:]:
         goal = goals.get(name)
         if goal is not None:
-            if apart and (goal.sense == "max" or goals[names[0]].sense == "max"):
+            if separate_placements and (goal.sense == "max" or goals[names[0]].sense == "max"):
                 break
             if weighted_range([goals[n] for n in (*group, name) if n in goals]) > WEIGHT_LIMIT:
                 break

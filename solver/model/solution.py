@@ -16,6 +16,6 @@ class Solution:
     """Newly scheduled pods by (class, node), victims by class, goal values by name, and devices."""
 
     counts: Mapping[tuple[int, int], int]
-    leaving: Mapping[int, int]
+    evictions: Mapping[int, int]
     goals: Mapping[str, int]
     devices: DeviceSolution | None = None

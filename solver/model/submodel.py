@@ -34,12 +34,12 @@ class Submodel:
     low: Ints
     high: Ints
 
-    def aim(self, cost: Ints) -> None:
+    def set_objective(self, cost: Ints) -> None:
         """Set the objective: a cost of the large model's variables, to be minimised."""
-        mine = cost[self.variables]
-        aimed = np.flatnonzero((mine != 0) & (self.low < self.high))
-        self.model.proto.objective.vars.extend(aimed.tolist())
-        self.model.proto.objective.coeffs.extend(mine[aimed].tolist())
+        own_cost = cost[self.variables]
+        columns = np.flatnonzero((own_cost != 0) & (self.low < self.high))
+        self.model.proto.objective.vars.extend(columns.tolist())
+        self.model.proto.objective.coeffs.extend(own_cost[columns].tolist())
 
 
 class Submodels:
@@ -73,45 +73,45 @@ class Submodels:
         return bad[self._in_force(bad)] if len(bad) else bad
 
     def _in_force(self, rows: Ints) -> Bools:
-        found, owner = entries(self.rows.literals.start, rows)
-        unmet = self.x[self.rows.literals.column[found]] != self.rows.literals.value[found]
+        positions, owner = entries(self.rows.literals.start, rows)
+        unmet = self.x[self.rows.literals.column[positions]] != self.rows.literals.value[positions]
         return np.asarray(np.bincount(owner[unmet], minlength=len(rows)) == 0)
 
     def move(self, variables: Ints, values: Ints) -> Ints:
         """Change some variables of the point; return the rows that they occur in."""
         changed = self.x[variables] != values
         variables, values = variables[changed], values[changed]
-        found, owner = entries(self.columns.start, variables)
-        delta = (values - self.x[variables])[owner] * self.columns.value[found]
-        np.add.at(self.activity, self.columns.column[found], delta)
+        positions, owner = entries(self.columns.start, variables)
+        delta = (values - self.x[variables])[owner] * self.columns.value[positions]
+        np.add.at(self.activity, self.columns.column[positions], delta)
         self.x[variables] = values
         return self.rows_at(variables)
 
     def extract(self, free: Ints) -> Submodel | None:
         """Build the model of some distinct variables; None if the others leave them no values."""
         rows = self.rows
-        found, column = entries(self.columns.start, free)
+        positions, column = entries(self.columns.start, free)
         touched = self.rows_at(free)
         terms = Triplets(
-            np.searchsorted(touched, self.columns.column[found]), column, self.columns.value[found]
+            np.searchsorted(touched, self.columns.column[positions]), column, self.columns.value[positions]
         )
-        rest = self.activity[touched] - terms.sums(self.x[free], len(touched))
+        rest = self.activity[touched] - terms.activities(self.x[free], len(touched))
         floor, ceiling = self.floor[touched] - rest, self.ceiling[touched] - rest
         self._place[free] = np.arange(len(free))
         inside, owner = entries(rows.literals.start, touched)
-        literal, wanted = rows.literals.column[inside], rows.literals.value[inside]
+        literal, polarity = rows.literals.column[inside], rows.literals.value[inside]
         place = self._place[literal]
         self._place[free] = -1
-        unmet = (place < 0) & (self.x[literal] != wanted)
+        unmet = (place < 0) & (self.x[literal] != polarity)
         stated = np.bincount(owner[unmet], minlength=len(touched)) == 0
-        here = place >= 0
-        conditions = Triplets(owner[here], place[here], wanted[here])
+        is_free = place >= 0
+        conditions = Triplets(owner[is_free], place[is_free], polarity[is_free])
         conditional = np.bincount(conditions.row, minlength=len(touched)) > 0
         limits = propagated(rows.low[free], rows.high[free], terms.of(stated & ~conditional), floor, ceiling)
         if (limits[0] > limits[1]).any():
             return None
-        least, most = terms.reach(*limits, len(touched))
-        stated &= (least < floor) | (most > ceiling)
+        lowest, highest = terms.reach(*limits, len(touched))
+        stated &= (lowest < floor) | (highest > ceiling)
         model = _model(*limits, terms.of(stated), conditions.of(stated), floor, ceiling, stated)
         return Submodel(model, free, *limits)
 
@@ -126,18 +126,18 @@ class Triplets:
 
     def of(self, rows: Bools) -> Triplets:
         """Keep the terms of some rows."""
-        mine = rows[self.row]
-        return Triplets(self.row[mine], self.column[mine], self.value[mine])
+        is_selected = rows[self.row]
+        return Triplets(self.row[is_selected], self.column[is_selected], self.value[is_selected])
 
-    def sums(self, x: Ints, rows: int) -> Ints:
+    def activities(self, x: Ints, rows: int) -> Ints:
         """Value of each row."""
-        return _sums(self.row, self.value * x[self.column], rows)
+        return _row_totals(self.row, self.value * x[self.column], rows)
 
     def reach(self, low: Ints, high: Ints, rows: int) -> tuple[Ints, Ints]:
         """Least and most value of each row."""
         at_low, at_high = self.value * low[self.column], self.value * high[self.column]
-        least, most = np.minimum(at_low, at_high), np.maximum(at_low, at_high)
-        return _sums(self.row, least, rows), _sums(self.row, most, rows)
+        lowest, highest = np.minimum(at_low, at_high), np.maximum(at_low, at_high)
+        return _row_totals(self.row, lowest, rows), _row_totals(self.row, highest, rows)
 
 
 def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Ints) -> tuple[Ints, Ints]:
@@ -145,8 +145,8 @@ def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Int
     terms = Triplets(*(each[terms.value != 0] for each in (terms.row, terms.column, terms.value)))
     up, size = terms.value > 0, np.abs(terms.value)
     for _ in range(PASSES):
-        least, most = terms.reach(low, high, len(floor))
-        below, above = (ceiling - least)[terms.row] // size, (most - floor)[terms.row] // size
+        lowest, highest = terms.reach(low, high, len(floor))
+        below, above = (ceiling - lowest)[terms.row] // size, (highest - floor)[terms.row] // size
         narrow_low, narrow_high = low.copy(), high.copy()
         np.minimum.at(narrow_high, terms.column, low[terms.column] + np.where(up, below, above))
         np.maximum.at(narrow_low, terms.column, high[terms.column] - np.where(up, above, below))
@@ -157,7 +157,7 @@ def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Int
     return low, high
 
 
-def _sums(row: Ints, values: Ints, rows: int) -> Ints:
+def _row_totals(row: Ints, values: Ints, rows: int) -> Ints:
     """Add up integers by row, exactly."""
     total = np.zeros(rows, dtype=np.int64)
     np.add.at(total, row, values)
@@ -179,8 +179,8 @@ def _model(
     end = np.searchsorted(terms.row[order], rows, side="right").tolist()
     when: dict[int, list[int]] = {}
     literals = (conditions.row.tolist(), conditions.column.tolist(), conditions.value.tolist())
-    for r, place, wanted in zip(*literals, strict=True):
-        when.setdefault(r, []).append(place if wanted else -place - 1)
+    for r, place, polarity in zip(*literals, strict=True):
+        when.setdefault(r, []).append(place if polarity else -place - 1)
     lowest = np.where(floor[rows] < -FAR // 2, LOWEST, floor[rows]).tolist()
     highest = np.where(ceiling[rows] > FAR // 2, HIGHEST, ceiling[rows]).tolist()
     for k, r in enumerate(rows.tolist()):

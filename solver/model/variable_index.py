@@ -72,49 +72,51 @@ class VariableIndex:
         """Counts and evictions on some nodes."""
         return self._by_node[entries(self._start, nodes)[0]]
 
-    def leaving_with(self, nodes: Ints) -> tuple[Ints, Ints]:
+    def unit_evictions(self, nodes: Ints) -> tuple[Ints, Ints]:
         """Evictions of the groups that are evicted whole and have members on some nodes, and their nodes."""
         units = self._unit[np.isin(self.victim_node[self._in_unit], nodes)]
-        mine = self._in_unit[np.isin(self._unit, units)]
-        return self.evictions[mine], self.victim_node[mine]
+        positions = self._in_unit[np.isin(self._unit, units)]
+        return self.evictions[positions], self.victim_node[positions]
 
-    def standing(self, cls: int, x: Ints) -> Ints:
+    def nodes_with(self, cls: int, x: Ints) -> Ints:
         """Nodes with newly scheduled pods of a class."""
-        mine = slice(self._first[cls], self._first[cls + 1])
-        return self.node[mine][x[self.counts[mine]] > 0]
+        positions = slice(self._first[cls], self._first[cls + 1])
+        return self.node[positions][x[self.counts[positions]] > 0]
 
     def node_of(self, variables: Ints) -> Ints:
         """Return the node of each count or eviction variable, and -1 for other variables."""
-        known = np.append(self._node_of, -1)
-        return known[np.minimum(variables, len(self._node_of))]
+        nodes = np.append(self._node_of, -1)
+        return nodes[np.minimum(variables, len(self._node_of))]
 
     def row_of(self, variables: Ints) -> Ints:
         """Classes of some counts; for evictions, the number of classes plus the victim class."""
         return self._row_of[variables]
 
-    def values(self, counts: Mapping[tuple[int, int], int], leaving: Mapping[int, int], size: int) -> Ints:
+    def values(self, counts: Mapping[tuple[int, int], int], evictions: Mapping[int, int], size: int) -> Ints:
         """Return the vector of all variables in which a plan's are set and the others are 0."""
         x = np.zeros(size, dtype=np.int64)
         for key, count in counts.items():
             x[self._context.counts[key].index] = count
-        for victim, count in leaving.items():
+        for victim, count in evictions.items():
             x[self._context.evictions[victim].index] = count
         return x
 
     def solution(self, x: Ints) -> Solution:
         """Read a solution from the values of all variables."""
-        placed, gone = np.flatnonzero(x[self.counts]), np.flatnonzero(x[self.evictions])
+        placed, evicted = np.flatnonzero(x[self.counts]), np.flatnonzero(x[self.evictions])
         keys = zip(self.cls[placed].tolist(), self.node[placed].tolist(), strict=True)
         counts = dict(zip(keys, x[self.counts[placed]].tolist(), strict=True))
 
         def value(terms: Terms) -> int:
-            found = zip(terms.variables, terms.coefficients, strict=True)
-            return sum(int(x[variable.index]) * c for variable, c in found) + terms.constant
+            pairs = zip(terms.variables, terms.coefficients, strict=True)
+            return sum(int(x[variable.index]) * c for variable, c in pairs) + terms.constant
 
         devices = device_variables(self._context)
         return Solution(
             counts=counts,
-            leaving=dict(zip(self.victim[gone].tolist(), x[self.evictions[gone]].tolist(), strict=True)),
+            evictions=dict(
+                zip(self.victim[evicted].tolist(), x[self.evictions[evicted]].tolist(), strict=True)
+            ),
             goals={
                 name: int(x[columns] @ coefficients) + constant
                 for name, (columns, coefficients, constant) in self._goals.items()

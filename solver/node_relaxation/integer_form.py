@@ -115,7 +115,7 @@ class IntegerForm:
             return IntegerResult(cost, None, complete=True)
         step = int(self._program.steps[self._part.tier])
         bound = None if result.bound is None else min(-(-(result.bound + forced) // step) * step, cost)
-        if not result.found:
+        if not result.has_solution:
             return IntegerResult(bound, None, complete=result.invalid)
         return IntegerResult(bound, self.counts(cpsat.values(solver)), complete=result.optimal)
 

@@ -106,7 +106,7 @@ class RackBlocks:
             costs, solutions = reduced[variables], list["Ints"]()
             objective = Row(list(range(len(costs))), costs.tolist(), 0)
             result = solve_with_lp(model, objective, new_solver(_PRICING_SECONDS), solutions)
-            if result.bound is None or not result.found or too_slow.expired:
+            if result.bound is None or not result.has_solution or too_slow.expired:
                 return False
             total += result.bound
             cuts.append(Row(variables.tolist(), (-costs).tolist(), -result.bound))

@@ -59,7 +59,7 @@ class RackNeighbourhoods:
         solver.parameters.random_seed = int(random.integers(2**30))
         solver.parameters.permute_variable_randomly = True
         result = solve_with_lp(model, form.objective, solver, [])
-        if result.found:
+        if result.has_solution:
             self._values = cpsat.values(solver)
             self._cost = int(self._values[form.objective.columns] @ form.objective.coefficients)
         size = self._sizes[k] * (_GROWTH if result.optimal or result.infeasible else _SHRINKAGE)

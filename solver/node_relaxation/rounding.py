@@ -67,8 +67,8 @@ def dive(
         master.solve_restricted()
         if master.objective - master.limit[master.tier] - master.violation > cutoff:
             return None
-        whole = min(int(np.floor(master.columns.weight + 0.01).sum()), int(_WHOLE_STEP * step * nodes))
-        count = nodes if deadline.expired else max(1 + int(step * nodes), whole)
+        integral = min(int(np.floor(master.columns.weight + 0.01).sum()), int(_WHOLE_STEP * step * nodes))
+        count = nodes if deadline.expired else max(1 + int(step * nodes), integral)
         chosen = _heaviest(master, count, random)
         patterns, fixed = master.columns.select(chosen), fixed.joined(master.columns.select(chosen))
         np.subtract.at(master.columns.weight, chosen, 1)

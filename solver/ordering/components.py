@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 class Relations:
     """Order-sensitive components of a problem, independent of any solution.
 
-    `heedless` classes consume something that other profiles filter on but their own does not.
+    `bound_last` classes consume something that other profiles filter on but their own does not.
     """
 
     def __init__(self, problem: Problem) -> None:
@@ -41,7 +41,7 @@ class Relations:
         for family in ENCODERS:
             for relation in family.order_sensitive(problem):
                 self._relate(relation)
-        self.heedless = _heedless_classes(problem)
+        self.bound_last = _classes_bound_last(problem)
         self.components = self._collect()
         self.component_of_class = {c: k for k, comp in enumerate(self.components) for c in comp.classes}
         self.component_of_victim = {v: k for k, comp in enumerate(self.components) for v in comp.victims}
@@ -82,34 +82,34 @@ class Relations:
         groups: dict[int, list[int]] = {}
         for item in checked(self._related):
             groups.setdefault(self._sets.find(item), []).append(item)
-        found = []
+        components = []
         for group in groups.values():
             classes = frozenset(i for i in group if i < self._n_classes)
             victims = frozenset(i - self._n_classes for i in group if i >= self._n_classes)
-            found.append(Component(classes, victims, not self._choosing.isdisjoint(classes)))
-        return tuple(found)
+            components.append(Component(classes, victims, not self._choosing.isdisjoint(classes)))
+        return tuple(components)
 
 
-def _heedless_classes(problem: Problem) -> frozenset[int]:
+def _classes_bound_last(problem: Problem) -> frozenset[int]:
     """Return the classes that consume something that only other profiles check, and so must be bound last."""
     by_profile: dict[str, list[PodClass]] = {}
     for cls in checked(problem.classes):
         by_profile.setdefault(problem.cluster.pods[cls.pod].scheduler, []).append(cls)
-    heedless: set[int] = set()
+    bound_last: set[int] = set()
     for profile, classes in by_profile.items() if len(by_profile) > 1 else ():
-        others = [c for name, theirs in by_profile.items() if name != profile for c in theirs]
+        others = [c for name, members in by_profile.items() if name != profile for c in members]
         # Built-in families ask only which filters the others have, and which resources they request.
         samples = list(
             {(problem.cluster.pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}.values()
         )
-        heedless.update(
+        bound_last.update(
             cls.index
             for cls in classes
             if any(
                 family.heedless(problem, cls, samples if family.built_in else others) for family in ENCODERS
             )
         )
-    return frozenset(heedless)
+    return frozenset(bound_last)
 
 
 def relations_of(problem: Problem) -> Relations:

@@ -14,7 +14,7 @@ from ...framework.planning.measures.group_rules import broken_groups, partly_evi
 from ...framework.planning.packing import choose_node, first
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
-from ..model.device_solution import hand_out
+from ..model.device_solution import allocate_devices
 from ..plans.apply import apply_moves, fits, new_allocations
 from ..plans.nominations import derive_nominations
 from ..plans.preemptors import preemptors
@@ -47,10 +47,10 @@ def assign(problem: Problem, solution: Solution) -> Assignment:
     members = [iter(cls.pods) for cls in problem.classes]
     for (index, node), count in sorted(solution.counts.items()):
         placed.update((next(members[index]), node) for _ in range(count))
-    victims = frozenset(pod for v in problem.victims for pod in v.pods[: solution.leaving.get(v.index, 0)])
+    victims = frozenset(pod for v in problem.victims for pod in v.pods[: solution.evictions.get(v.index, 0)])
     if problem.devices is None or solution.devices is None:
         return Assignment(placed, victims)
-    allocations, deallocated = hand_out(problem, problem.devices, solution.devices, placed, victims)
+    allocations, deallocated = allocate_devices(problem, problem.devices, solution.devices, placed, victims)
     return Assignment(placed, victims, allocations, deallocated)
 
 
@@ -69,7 +69,7 @@ def complete(
     *,
     order: Iterable[int] | None = None,
     choose: Callable[[State, int, Ints], int] = first,
-    until: Deadline | None = None,
+    deadline: Deadline | None = None,
 ) -> Completed:
     """Apply valid moves, then bind every pending pod that still fits.
 
@@ -78,21 +78,21 @@ def complete(
     cluster = problem.cluster
     state = problem.state.copy()
     apply_moves(cluster, state, moves, chosen)
-    done = bound_nodes(moves)
+    already_bound = bound_nodes(moves)
     extra: list[Move] = []
-    hopeless: set[Hashable] = set()
+    unschedulable: set[Hashable] = set()
     for i in cluster.pending if order is None else order:
-        if i in done:
+        if i in already_bound:
             continue
         kind = kind_of(cluster, state, i)
-        if kind in hopeless:
+        if kind in unschedulable:
             continue
-        if until is not None and until.expired:
+        if deadline is not None and deadline.expired:
             break
         if (node := choose_node(state, i, choose)) < 0:
-            hopeless.add(kind)
+            unschedulable.add(kind)
             continue
-        # with devices that are free now: those chosen for it may have been given to others
+        # Allocate again: the devices that were chosen for it may have gone to other pods.
         move = Bind(i, node)
         apply_moves(cluster, state, [move])
         extra.append(move)
@@ -100,9 +100,9 @@ def complete(
     return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
 
 
-def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, until: Deadline) -> Completed:
+def ordered(problem: Problem, sequencer: Sequencer, assignment: Assignment, deadline: Deadline) -> Completed:
     """Put an assignment in an order; if none is found in time, keep the part that is admissible by itself."""
-    result = sequencer.order(assignment, until)
+    result = sequencer.order(assignment, deadline)
     moves = result.moves
     if moves is None:
         moves = tuple(salvage(problem, result.partial, assignment.allocations))
@@ -115,19 +115,19 @@ def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Alloca
     dropped: set[int] = set()
     while True:
         state = problem.state.copy()
-        kept: list[Move] = []
+        retained: list[Move] = []
         for move in moves:
             if not isinstance(move, Deallocate) and move.pod in dropped:
                 continue
             if isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
                 continue
             apply_moves(cluster, state, [move], chosen)
-            kept.append(move)
-        left = pods_leaving(kept)
-        wasted = {v for v, p in preemptors(cluster, kept).items() if p is None}
-        wasted.update(i for group in partly_evicted(cluster, left) for i in group.unit if i in left)
-        broken = broken_groups(cluster, bound_nodes(kept), left)
+            retained.append(move)
+        evicted = pods_leaving(retained)
+        wasted = {v for v, p in preemptors(cluster, retained).items() if p is None}
+        wasted.update(i for group in partly_evicted(cluster, evicted) for i in group.unit if i in evicted)
+        broken = broken_groups(cluster, bound_nodes(retained), evicted)
         wasted.update(i for group in broken for i in group.pending)
         if not wasted:
-            return kept
+            return retained
         dropped |= wasted

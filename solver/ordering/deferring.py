@@ -40,18 +40,18 @@ def attempt(
 ) -> Attempt:
     """Apply steps through the filters. Claims without `chosen` devices get the allocator's choice."""
     state = State.initial(cluster)
-    done: list[Move] = []
+    applied: list[Move] = []
     waiting = list(moves)
     while True:
         rejected: list[Bind] = []
         for move in waiting:
             if isinstance(move, Deallocate):
-                done += deallocate(cluster, state, [move.claim])
+                applied += deallocate(cluster, state, [move.claim])
             elif isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
                 rejected.append(move)
             else:
                 apply_moves(cluster, state, [move], chosen)
-                done.append(move)
+                applied.append(move)
         if len(rejected) in (0, len(waiting)):
-            return Attempt(done, state, rejected)
+            return Attempt(applied, state, rejected)
         waiting = list(rejected)

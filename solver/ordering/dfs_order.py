@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .context import OrderContext
 
 # Greatest depth of the search; larger components are left to the greedy order.
-DEEPEST = 400
+MAX_DEPTH = 400
 
 
 class DfsOrder:
@@ -69,7 +69,7 @@ class DfsOrder:
 
     def run(self) -> DfsResult[Move]:
         """Find an order of the component's moves, or prove that none exists, or stop at the limit."""
-        if sum(len(g) for g in self._groups.values()) + 2 * len(self._victims) > DEEPEST:
+        if sum(len(g) for g in self._groups.values()) + 2 * len(self._victims) > MAX_DEPTH:
             return DfsResult(Verdict.LIMIT_REACHED)
         return depth_first(self, self._state, self._limit, self._deadline)
 
@@ -121,6 +121,6 @@ class DfsOrder:
 
     def _has_preemptor(self, victim: int) -> bool:
         nodes = self._context.nodes_of_preemptors[victim]
-        inside = (g[-1] for (_, at, _), g in self._groups.items() if at in nodes and g)
+        inside = (g[-1] for (_, node, _), g in self._groups.items() if node in nodes and g)
         outside = (p for n in nodes for p in self._outside.get(n, ()))
         return any(self._context.serves(p, victim) and not self._gangs.begun(p) for p in (*inside, *outside))

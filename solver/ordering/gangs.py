@@ -1,4 +1,4 @@
-"""Which gangs have begun to bind: from then on their members serve no further victim."""
+"""Track the gangs that have started to bind. Their members can no longer be preemptors of later victims."""
 
 from __future__ import annotations
 

@@ -56,8 +56,8 @@ class GreedyOrder:
         self._on_node: dict[int, list[_Group]] = {}
         for group in self._groups:
             self._on_node.setdefault(group.node, []).append(group)
-        self._left = len(assignment.placed)
-        self._left_heedless = sum(len(group.pods) for group in self._groups if group.phase == 3)
+        self._n_unbound = len(assignment.placed)
+        self._n_unbound_last = sum(len(group.pods) for group in self._groups if group.phase == 3)
         # For each phase, a heap of the numbers of the groups to try; other groups wait for an event.
         self._to_try: tuple[list[int], ...] = ([], [], [], [])
         self._blocked: dict[Hashable, dict[int, _Group]] = {}
@@ -73,7 +73,7 @@ class GreedyOrder:
             if self._round(0, once=False) or self._round(1, once=True) or self._round(2, once=False):
                 looked_at_all = False
                 continue
-            if not self._left:
+            if not self._n_unbound:
                 return not any(self._victims.values())
             if self._release() or self._round(3, once=self._others_wait()):
                 looked_at_all = False
@@ -84,7 +84,7 @@ class GreedyOrder:
                 self._try_again(self._groups)
 
     def _others_wait(self) -> bool:
-        return self._left > self._left_heedless
+        return self._n_unbound > self._n_unbound_last
 
     def _round(self, phase: int, *, once: bool) -> bool:
         """Bind one pod of each group that passes (or of the first one only); true if any was bound."""
@@ -99,8 +99,8 @@ class GreedyOrder:
                     self._blocked.setdefault(event, {})[group.number] = group
                 continue
             move = Bind(group.pods.popleft(), group.node)
-            self._left -= 1
-            self._left_heedless -= phase == 3
+            self._n_unbound -= 1
+            self._n_unbound_last -= phase == 3
             if group.pods:
                 next_round.append(group.number)
             self._gangs.begin(move.pod)
@@ -158,8 +158,8 @@ class GreedyOrder:
     def _release(self) -> bool:
         """Remove one victim: the least important that makes way for the first waiting pod of the queue."""
         passed_over = []
-        found = False
-        while self._waiting and not found:
+        released = False
+        while self._waiting and not released:
             rank, node = heappop(self._waiting)
             victims = self._victims[node]
             first = self._first(node)
@@ -171,19 +171,19 @@ class GreedyOrder:
             victim = next((v for v in victims if self._served(v)), None)
             passed_over.append((rank, node))
             if victim is not None:
-                left = int(self._state.node_of[victim])
+                home = int(self._state.node_of[victim])
                 for n in self._context.nodes_of_preemptors[victim]:
                     self._victims[n].remove(victim)
                 self._context.leave(self._state, self.moves, victim, self._assignment)
                 relations, index = self._context.relations, self._context.victim_class[victim].index
                 self._changed(
-                    (left, *self._context.nodes_of_preemptors[victim]),
+                    (home, *self._context.nodes_of_preemptors[victim]),
                     relations.component_of_victim.get(index),
                 )
-                found = True
+                released = True
         for entry in passed_over:
             heappush(self._waiting, entry)
-        return found
+        return released
 
     def _first(self, node: int) -> int | None:
         """Rank in the queue of the first pod that waits for a node; None if none does."""
@@ -192,7 +192,7 @@ class GreedyOrder:
 
 
 def _phase(relations: Relations, cls: PodClass) -> int:
-    if cls.index in relations.heedless:
+    if cls.index in relations.bound_last:
         return 3
     if relations.carries(cls):
         return 0
@@ -204,7 +204,7 @@ class _Group:
     """The pending pods of one class and node, in queue order.
 
     `phase` is 0 for pods with order-sensitive rules, 1 for pods that those rules count, 2 for others, and 3
-    for `Relations.heedless` classes, which are bound only if nothing else can move.
+    for `Relations.bound_last` classes, which are bound only if nothing else can move.
     """
 
     number: int

@@ -15,7 +15,7 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ...framework.state.state import State
 from ..plans.apply import apply_moves, fits
 from ..plans.nominations import derive_nominations
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.replay import follow, inadmissible
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ..plans.outcome import Outcome
 
 
-def honoured_first(
+def compliant_victims_first(
     cluster: Cluster, outcome: Outcome, value: ObjectiveVector, prefer: str
 ) -> tuple[Outcome, ObjectiveVector]:
     """Reorder an outcome so that the eviction API refuses only violating victims, if an order is found."""
@@ -35,10 +35,10 @@ def honoured_first(
         return outcome, value
     for moves in _orders(cluster, outcome, value):
         run = follow(cluster, moves, outcome.allocations)
-        if run.fault or any(True for _ in inadmissible(cluster, moves)):
+        if run.error or any(True for _ in inadmissible(cluster, moves)):
             continue
         reordered = derive_nominations(cluster, State.initial(cluster), moves, outcome.allocations)
-        new_value = valuate(cluster, reordered, prefer, end=run.end)
+        new_value = evaluate_outcome(cluster, reordered, prefer, end=run.end)
         if new_value.in_turn and new_value.costs == value.costs:
             return reordered, new_value
     return outcome, value
@@ -47,30 +47,30 @@ def honoured_first(
 def _orders(cluster: Cluster, outcome: Outcome, value: ObjectiveVector) -> Iterator[Sequence[Move]]:
     """Yield orders to try: compliant victims leave first, or are marked first, or violating ones wait."""
     moves = outcome.moves
-    honoured = {v for v in outcome.victims if v not in value.violates and charged_budgets(cluster, v)}
+    compliant = {v for v in outcome.victims if v not in value.violates and charged_budgets(cluster, v)}
     first = next(k for k, m in enumerate(moves) if isinstance(m, Mark) and m.pod in value.violates)
     for kinds in (Mark | Leave, Mark):
-        early = {move for move in moves[first:] if isinstance(move, kinds) and move.pod in honoured}
+        early = {move for move in moves[first:] if isinstance(move, kinds) and move.pod in compliant}
         yield [
             *moves[:first],
             *(move for move in moves[first:] if move in early),
             *(move for move in moves[first:] if move not in early),
         ]
-    yield _waiting(cluster, outcome, frozenset(value.violates), honoured)
+    yield _violations_last(cluster, outcome, frozenset(value.violates), compliant)
 
 
-def _waiting(
-    cluster: Cluster, outcome: Outcome, violating: frozenset[int], honoured: set[int]
+def _violations_last(
+    cluster: Cluster, outcome: Outcome, violating: frozenset[int], compliant: set[int]
 ) -> Sequence[Move]:
     """Take one possible step after the other, and mark violating victims after all compliant ones.
 
     Steps that never become possible are left out, so that the order fails its replay.
     """
     state = State.initial(cluster)
-    due = _victims_before(cluster, outcome)
-    unmarked, here = set(honoured), set(outcome.victims)
-    done: list[Move] = []
-    left = list(outcome.moves)
+    prerequisites = _victims_before(cluster, outcome)
+    unmarked, running = set(compliant), set(outcome.victims)
+    applied: list[Move] = []
+    remaining = list(outcome.moves)
 
     def possible(move: Move) -> bool:
         match move:
@@ -82,36 +82,36 @@ def _waiting(
                 claims, key = state.claims, claim_keys(cluster)[claim]
                 return claims is not None and key in claims.allocations and claims.idle(key)
             case Bind(pod, node):
-                free = here.isdisjoint(due.get(pod, ()))
+                free = running.isdisjoint(prerequisites.get(pod, ()))
                 return free and fits(cluster, state, pod, node, outcome.allocations)
 
-    while left:
-        still = []
-        for move in left:
+    while remaining:
+        deferred = []
+        for move in remaining:
             if not possible(move):
-                still.append(move)
+                deferred.append(move)
                 continue
             apply_moves(cluster, state, [move], outcome.allocations)
-            done.append(move)
+            applied.append(move)
             if isinstance(move, Mark):
                 unmarked.discard(move.pod)
             elif isinstance(move, Leave):
-                here.discard(move.pod)
-        if len(still) == len(left):
+                running.discard(move.pod)
+        if len(deferred) == len(remaining):
             break
-        left = still
-    return done
+        remaining = deferred
+    return applied
 
 
 def _victims_before(cluster: Cluster, outcome: Outcome) -> dict[int, set[int]]:
     """Victims that must be gone before a pod binds: its own; for a gang, those of all its members."""
-    own: dict[Hashable, set[int]] = {}
+    victims: dict[Hashable, set[int]] = {}
 
-    def side(pod: int) -> Hashable:
+    def unit_of(pod: int) -> Hashable:
         gang = gang_of(cluster, pod)
         return ("pod", pod) if gang is None else ("gang", gang)
 
     for victim, preemptor in outcome.victims.items():
         if preemptor is not None:
-            own.setdefault(side(preemptor), set()).add(victim)
-    return {pod: own[side(pod)] for pod in outcome.placed if side(pod) in own}
+            victims.setdefault(unit_of(preemptor), set()).add(victim)
+    return {pod: victims[unit_of(pod)] for pod in outcome.placed if unit_of(pod) in victims}

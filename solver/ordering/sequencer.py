@@ -61,39 +61,39 @@ class Sequencer:
             self.context.leave(base, moves, v, assignment)
         partial = tuple(greedy.moves)
         for component in self._merged(assignment):
-            found = self._search(moves, assignment, component, base, self._limit, deadline)
-            if found.verdict is not Verdict.FOUND:
-                return self._none(found.verdict, component, assignment, partial)
-            moves = list(found.moves)
-        done = bound_nodes(moves)
-        late = sorted((i for i in assignment.placed if i not in done), key=self._place_at_last)
+            result = self._search(moves, assignment, component, base, self._limit, deadline)
+            if result.verdict is not Verdict.FOUND:
+                return self._failure(result.verdict, component, assignment, partial)
+            moves = list(result.moves)
+        already_bound = bound_nodes(moves)
+        late = sorted((i for i in assignment.placed if i not in already_bound), key=self._late_rank)
         moves += [Bind(i, assignment.placed[i]) for i in late]
         if self._passes(moves, assignment):
             return OrderResult(tuple(moves))
-        return self._as_a_whole(assignment, partial, deadline)
+        return self._search_all_steps(assignment, partial, deadline)
 
-    def _place_at_last(self, pod: int) -> tuple[bool, int]:
-        """Sort key of a pod that no filter counts: heedless classes last, otherwise queue order."""
+    def _late_rank(self, pod: int) -> tuple[bool, int]:
+        """Sort key of a pod that no filter counts: `bound_last` classes last, otherwise queue order."""
         context = self.context
-        return context.class_of[pod].index in context.relations.heedless, context.rank[pod]
+        return context.class_of[pod].index in context.relations.bound_last, context.rank[pod]
 
-    def _as_a_whole(
+    def _search_all_steps(
         self, assignment: Assignment, partial: tuple[Move, ...], deadline: Deadline
     ) -> OrderResult:
         """Search all steps together: a pod that seemed to fit in any order does not."""
         problem = self._problem
-        whole = Component(
+        everything = Component(
             frozenset(c.index for c in problem.classes),
             frozenset(v.index for v in problem.victims),
             problem.devices is not None,
         )
         base, moves = self.context.start(assignment)
-        found = self._search(moves, assignment, whole, base, self._limit // 10, deadline)
-        if found.verdict is Verdict.FOUND:
-            return OrderResult(found.moves)
+        result = self._search(moves, assignment, everything, base, self._limit // 10, deadline)
+        if result.verdict is Verdict.FOUND:
+            return OrderResult(result.moves)
         if problem.devices is not None and not problem.devices.distinct_devices:
             return OrderResult(None, partial=partial)
-        return self._none(found.verdict, whole, assignment, partial)
+        return self._failure(result.verdict, everything, assignment, partial)
 
     def _search(
         self,
@@ -109,23 +109,25 @@ class Sequencer:
         A claim whose constraints depend on the devices of others may need some to stay allocated for a while:
         if deallocating as soon as possible finds no order, claims may be deallocated at any time.
         """
-        found = DfsOrder(self.context, assignment, component, base, limit, deadline).run()
-        if found.verdict is Verdict.FOUND:
-            return replace(found, moves=(*moves, *found.moves))
-        if found.verdict is Verdict.LIMIT_REACHED or not (component.choosing and assignment.deallocated):
-            return found
-        held = replace(assignment, deallocated=())
-        state, _ = self.context.start(held)
+        result = DfsOrder(self.context, assignment, component, base, limit, deadline).run()
+        if result.verdict is Verdict.FOUND:
+            return replace(result, moves=(*moves, *result.moves))
+        if result.verdict is Verdict.LIMIT_REACHED or not (component.choosing and assignment.deallocated):
+            return result
+        still_allocated = replace(assignment, deallocated=())
+        state, _ = self.context.start(still_allocated)
         for v in sorted(assignment.victims):
             if base.node_of[v] < 0:
-                self.context.leave(state, [], v, held)
-        found = DfsOrder(self.context, held, component, state, limit, deadline, assignment.deallocated).run()
-        if found.verdict is not Verdict.FOUND:
-            return found
+                self.context.leave(state, [], v, still_allocated)
+        result = DfsOrder(
+            self.context, still_allocated, component, state, limit, deadline, assignment.deallocated
+        ).run()
+        if result.verdict is not Verdict.FOUND:
+            return result
         before = (move for move in moves if not isinstance(move, Deallocate))
-        return replace(found, moves=(*before, *found.moves))
+        return replace(result, moves=(*before, *result.moves))
 
-    def _none(
+    def _failure(
         self, verdict: Verdict, component: Component, assignment: Assignment, partial: tuple[Move, ...]
     ) -> OrderResult:
         """Return a component as the conflict if it has no order, and other devices would not help."""
@@ -139,17 +141,17 @@ class Sequencer:
     def _relaxing(self, component: Component, assignment: Assignment) -> Component:
         """Find the classes and victims outside a component that could make it orderable."""
         problem = self._problem
-        landing = {
+        target_nodes = {
             n for i, n in assignment.placed.items() if self.context.class_of[i].index in component.classes
         }
-        holders = {v.index for n in landing for v in problem.victims_on.get(n, ())}
-        leaving = [v for v in assignment.victims if self.context.victim_class[v].index in component.victims]
+        holders = {v.index for n in target_nodes for v in problem.victims_on.get(n, ())}
+        victims = [v for v in assignment.victims if self.context.victim_class[v].index in component.victims]
         preemptors = {
             c.index
             for c in problem.classes
             if any(
                 c.mask[list(self.context.nodes_of_preemptors[v])].any() and self.context.serves(c.pod, v)
-                for v in leaving
+                for v in victims
             )
         }
         return Component(frozenset(preemptors) - component.classes, frozenset(holders) - component.victims)
@@ -168,22 +170,22 @@ class Sequencer:
     def _merged(self, assignment: Assignment) -> list[Component]:
         """Return the assignment's components, merged if a victim of one makes way for a pod of another."""
         sets = DisjointSets(len(self.context.relations.components))
-        at: dict[int, set[int]] = {}
+        components_on: dict[int, set[int]] = {}
         used: set[int] = set()
         for v in assignment.victims:
             k = self._victim_component(v)
             if k is not None:
                 used.add(k)
                 for n in self.context.nodes_of_preemptors[v]:
-                    at.setdefault(n, set()).add(k)
+                    components_on.setdefault(n, set()).add(k)
         gangs = Gangs(self._problem.cluster, assignment.placed)
         for i, node in assignment.placed.items():
             k = self.context.relations.component_of_class.get(self.context.class_of[i].index)
             if k is not None:
                 used.add(k)
-                for n in gangs.closing(i, node) & at.keys():
-                    at[n].add(k)
-        for together in at.values():
+                for n in gangs.closing(i, node) & components_on.keys():
+                    components_on[n].add(k)
+        for together in components_on.values():
             first, *rest = sorted(together)
             for k in rest:
                 sets.union(k, first)

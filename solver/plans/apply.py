@@ -47,14 +47,16 @@ def devices_for(
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return NO_ALLOCATIONS
-    *wanted, made_up = devices_lacking(cluster, state, pod)
-    found = {key: chosen[key] for key in (*wanted, made_up) if key in chosen}
-    if all(key in found for key in wanted) and (made_up in found or not requested(cluster, pod)):
-        return found
-    return {**framework_for(cluster, pod).reserve(state, pod, node), **found}
+    *claims, generated = unallocated_claims(cluster, state, pod)
+    allocations = {key: chosen[key] for key in (*claims, generated) if key in chosen}
+    if all(key in allocations for key in claims) and (
+        generated in allocations or not requested(cluster, pod)
+    ):
+        return allocations
+    return {**framework_for(cluster, pod).reserve(state, pod, node), **allocations}
 
 
-def devices_lacking(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]:
+def unallocated_claims(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]:
     """Return the claims that binding a pod allocates: its unallocated ones, then the generated one.
 
     A claim for extended resources is generated only on some nodes, and never without devices.
@@ -62,8 +64,8 @@ def devices_lacking(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return ()
-    wanted = [c.key for c in index.claims_of(pod) if c.key not in state.claims.allocations]
-    return (*wanted, f"{cluster.pods[pod].key}-extended-resources")
+    claims = [c.key for c in index.claims_of(pod) if c.key not in state.claims.allocations]
+    return (*claims, f"{cluster.pods[pod].key}-extended-resources")
 
 
 def fits(
@@ -73,10 +75,10 @@ def fits(
     checkpoint(_STEP_WORK)
     if not framework_for(cluster, pod).filter_node(state, pod, node).ok:
         return False
-    return not (chosen and refused_devices(cluster, state, pod, node, chosen))
+    return not (chosen and device_rejection(cluster, state, pod, node, chosen))
 
 
-def refused_devices(
+def device_rejection(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> str:
     """Return which of a pod's chosen devices the allocator could not choose now; empty if none."""
@@ -84,16 +86,16 @@ def refused_devices(
     if index is None or state.claims is None or not index.needs_devices(pod):
         return ""
     for claim in index.claims_of(pod):
-        now = state.claims.allocations.get(claim.key)
-        if now is not None and chosen.get(claim.key, now) != now:
+        current = state.claims.allocations.get(claim.key)
+        if current is not None and chosen.get(claim.key, current) != current:
             return f"different devices for claim {claim.key}, which must be deallocated first"
-    brought = devices_for(cluster, state, pod, node, chosen)
-    wanted = [(index.spec(c.key), c.key) for c in index.claims_of(pod) if c.key in brought]
-    made_up = f"{cluster.pods[pod].key}-extended-resources"
-    if made_up in brought:
+    allocations = devices_for(cluster, state, pod, node, chosen)
+    claims = [(index.spec(c.key), c.key) for c in index.claims_of(pod) if c.key in allocations]
+    generated = f"{cluster.pods[pod].key}-extended-resources"
+    if generated in allocations:
         resources = served_resources(cluster, pod, node)
-        wanted.append((index.specs.of(claim_for(cluster.pods[pod].pod, resources)), made_up))
-    return retrace(index, state.claims, node, [(spec, brought[key]) for spec, key in wanted])
+        claims.append((index.specs.of(claim_for(cluster.pods[pod].pod, resources)), generated))
+    return retrace(index, state.claims, node, [(spec, allocations[key]) for spec, key in claims])
 
 
 def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Move]:
@@ -101,13 +103,13 @@ def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Mo
 
     `claims` are places in `claim_keys`.
     """
-    done: list[Move] = []
+    moves: list[Move] = []
     for claim in claims:
         key = claim_keys(cluster)[claim]
         if state.claims is not None and key in state.claims.allocations and state.claims.idle(key):
             state.deallocate(key)
-            done.append(Deallocate(claim))
-    return done
+            moves.append(Deallocate(claim))
+    return moves
 
 
 def new_allocations(before: State, after: State) -> dict[str, Allocation]:

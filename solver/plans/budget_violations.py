@@ -42,7 +42,7 @@ class Charge:
 
 
 def violating_victims(
-    charges: Sequence[Charge], allowed: Sequence[int], most: int | None = None
+    charges: Sequence[Charge], allowed: Sequence[int], max_violations: int | None = None
 ) -> frozenset[int] | None:
     """Choose the violating set; None if the guards or the limit on violations admit none.
 
@@ -59,43 +59,45 @@ def violating_victims(
     most : int, optional
         How many victims may violate (`models.eviction_limits`).
     """
-    drawn = Counter(b for c in charges for b in c.budgets)
-    over = {b: n - allowed[b] for b, n in drawn.items() if n > allowed[b]}
-    if not over:
+    charged = Counter(b for c in charges for b in c.budgets)
+    excess = {b: n - allowed[b] for b, n in charged.items() if n > allowed[b]}
+    if not excess:
         return frozenset()
     kinds: dict[VictimKind, list[int]] = {}
     prices: dict[int, Price] = {}
     for c in charges:
-        budgets = tuple(b for b in c.budgets if b in over)
+        budgets = tuple(b for b in c.budgets if b in excess)
         if budgets and c.may_violate:
             kinds.setdefault((budgets, c.price), []).append(c.pod)
             prices[c.pod] = c.price
-    chosen = _choose(_apart(over, kinds), kinds)
-    if chosen is not None and most is not None and len(chosen) > most:
+    chosen = _choose(_independent_budgets(excess, kinds), kinds)
+    if chosen is not None and max_violations is not None and len(chosen) > max_violations:
         # Fewer violations in total may cost more at a higher level, so the limit couples the budgets.
-        chosen = _choose([over], kinds, most)
+        chosen = _choose([excess], kinds, max_violations)
     if chosen is None:
         return None
     refused = [c.pod for c, refusing in in_turn(charges, allowed) if refusing]
-    if prices.keys() >= set(refused) and (most is None or len(refused) <= most):
-        costs, least = (reduce(_plus, map(prices.__getitem__, pods)) for pods in (refused, chosen))
-        if costs == least:
+    if prices.keys() >= set(refused) and (max_violations is None or len(refused) <= max_violations):
+        costs, min_costs = (reduce(_plus, map(prices.__getitem__, pods)) for pods in (refused, chosen))
+        if costs == min_costs:
             return frozenset(refused)
     return frozenset(chosen)
 
 
 def _choose(
-    needs: Iterable[dict[int, int]], kinds: Mapping[VictimKind, list[int]], most: int | None = None
+    components: Iterable[dict[int, int]],
+    kinds: Mapping[VictimKind, list[int]],
+    max_violations: int | None = None,
 ) -> list[int] | None:
     """Choose the violating victims for each set of exceeded budgets; None if infeasible."""
     chosen: list[int] = []
-    for need in needs:
-        mine = sorted((k for k in kinds if k[0][0] in need), key=lambda k: (k[1], -len(k[0]), k[0]))
-        search = _Search(mine, [len(kinds[k]) for k in mine], most)
-        search.descend(need)
+    for excess in components:
+        covered = sorted((k for k in kinds if k[0][0] in excess), key=lambda k: (k[1], -len(k[0]), k[0]))
+        search = _ViolationSearch(covered, [len(kinds[k]) for k in covered], max_violations)
+        search.descend(excess)
         if search.best is None:
             return None
-        for kind, count in zip(mine, search.best, strict=False):
+        for kind, count in zip(covered, search.best, strict=False):
             chosen += kinds[kind][len(kinds[kind]) - count :]
     return chosen
 
@@ -107,60 +109,62 @@ def in_turn(
 
     A victim that is refused, or violates anyway, draws on no budget.
     """
-    left = list(allowed)
+    remaining = list(allowed)
     for charge in charges:
-        refusing = tuple(b for b in charge.budgets if left[b] <= 0)
+        refusing = tuple(b for b in charge.budgets if remaining[b] <= 0)
         yield charge, refusing
         if not refusing and charge.pod not in violating:
             for b in charge.budgets:
-                left[b] -= 1
+                remaining[b] -= 1
 
 
-def _apart(over: Mapping[int, int], kinds: Iterable[VictimKind]) -> list[dict[int, int]]:
+def _independent_budgets(excess: Mapping[int, int], kinds: Iterable[VictimKind]) -> list[dict[int, int]]:
     """Partition the exceeded budgets into components that share no victim."""
-    together = {b: {b} for b in over}
+    together = {b: {b} for b in excess}
     for budgets, _ in kinds:
         joined = set().union(*(together[b] for b in budgets))
         together.update(dict.fromkeys(joined, joined))
     distinct = {id(group): group for group in together.values()}
-    return [{b: over[b] for b in sorted(group)} for group in distinct.values()]
+    return [{b: excess[b] for b in sorted(group)} for group in distinct.values()]
 
 
-class _Search:
+class _ViolationSearch:
     """Depth-first search over how many victims of each kind violate, the cheapest kind first.
 
     No more than `most` violate in all.
     """
 
-    def __init__(self, kinds: Sequence[VictimKind], sizes: Sequence[int], most: int | None = None) -> None:
+    def __init__(
+        self, kinds: Sequence[VictimKind], sizes: Sequence[int], max_violations: int | None = None
+    ) -> None:
         self._kinds = kinds
-        self._most = most
+        self._max_violations = max_violations
         self._sizes = sizes
-        self._left = [Counter[int]() for _ in range(len(kinds) + 1)]
+        self._available = [Counter[int]() for _ in range(len(kinds) + 1)]
         for k in range(len(kinds) - 1, -1, -1):
-            self._left[k] = self._left[k + 1] + Counter(dict.fromkeys(kinds[k][0], sizes[k]))
+            self._available[k] = self._available[k + 1] + Counter(dict.fromkeys(kinds[k][0], sizes[k]))
         self.best: tuple[int, ...] | None = None
         self._best_price: Price = ()
 
-    def descend(self, need: Mapping[int, int], counts: tuple[int, ...] = (), price: Price = ()) -> None:
+    def descend(self, excess: Mapping[int, int], counts: tuple[int, ...] = (), price: Price = ()) -> None:
         """Choose how many of the next and of all later kinds violate, given the earlier ones."""
         k = len(counts)
-        lacking = max(need.values())
-        if any(n > self._left[k][b] for b, n in need.items() if n > 0):
+        largest_excess = max(excess.values())
+        if any(n > self._available[k][b] for b, n in excess.items() if n > 0):
             return
-        if self._most is not None and sum(counts) + max(0, lacking) > self._most:
+        if self._max_violations is not None and sum(counts) + max(0, largest_excess) > self._max_violations:
             return
-        if lacking <= 0:
+        if largest_excess <= 0:
             if self.best is None or price < self._best_price:
                 self.best, self._best_price = counts, price
             return
-        drawn, each = self._kinds[k]
+        budgets, each = self._kinds[k]
         # at least this many more are needed, and no later kind is cheaper
-        if self.best is not None and _plus(price, each, lacking) >= self._best_price:
+        if self.best is not None and _plus(price, each, largest_excess) >= self._best_price:
             return
-        for count in range(max(0, min(self._sizes[k], max(need[b] for b in drawn))), -1, -1):
-            rest = {b: n - count if b in drawn else n for b, n in need.items()}
-            self.descend(rest, (*counts, count), _plus(price, each, count))
+        for count in range(max(0, min(self._sizes[k], max(excess[b] for b in budgets))), -1, -1):
+            remaining = {b: n - count if b in budgets else n for b, n in excess.items()}
+            self.descend(remaining, (*counts, count), _plus(price, each, count))
 
 
 def _plus(price: Price, each: Price, count: int = 1) -> Price:

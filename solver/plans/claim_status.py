@@ -38,15 +38,15 @@ class ClaimStatuses:
         self._index: DeviceIndex = index
         self._newest: Mapping[DeviceId, Device] = newest_devices(index)
 
-    def allocation(self, asked: DeviceClaim, allocation: Allocation) -> dict[str, Any]:
+    def allocation(self, claim: DeviceClaim, allocation: Allocation) -> dict[str, Any]:
         """Write the allocation of a claim that has requests."""
-        taken = {result.request for result in allocation.results}
-        wants = {name: want for name, want in _wants(asked) if name in taken}
+        served = {result.request for result in allocation.results}
+        requests = {name: request for name, request in _requests_by_name(claim) if name in served}
         results = []
         for result, written in zip(allocation.results, allocation.document(), strict=True):
-            device, want = self._newest[result.id].spec, wants.get(result.request)
-            if want is not None and want.tolerations:
-                dumped = (t.model_dump(by_alias=True, mode="json") for t in want.tolerations)
+            device, request = self._newest[result.id].spec, requests.get(result.request)
+            if request is not None and request.tolerations:
+                dumped = (t.model_dump(by_alias=True, mode="json") for t in request.tolerations)
                 # an empty effect means every effect, and is left out in the API
                 written["tolerations"] = [
                     {name: value for name, value in item.items() if value not in (None, "")}
@@ -60,24 +60,24 @@ class ClaimStatuses:
                     written[name] = list(conditions)
             results.append(written)
         devices: dict[str, Any] = {"results": results}
-        if config := [*self._of_classes(wants), *_of_claim(asked, wants)]:
+        if config := [*self._of_classes(requests), *_of_claim(claim, requests)]:
             devices["config"] = config
-        found: dict[str, Any] = {"devices": devices}
+        status: dict[str, Any] = {"devices": devices}
         if allocation.selector is not None:
-            found["nodeSelector"] = allocation.selector.model_dump(
+            status["nodeSelector"] = allocation.selector.model_dump(
                 by_alias=True, mode="json", exclude_defaults=True
             )
-        return found
+        return status
 
     def _of_classes(
-        self, wants: Mapping[str, ExactDeviceRequest | DeviceSubRequest]
+        self, requests: Mapping[str, ExactDeviceRequest | DeviceSubRequest]
     ) -> Iterator[dict[str, Any]]:
-        for name, want in wants.items():
-            found = self._index.classes.get(want.device_class_name)
-            for text in found.spec.config if found is not None else ():
+        for name, request in requests.items():
+            device_class = self._index.classes.get(request.device_class_name)
+            for text in device_class.spec.config if device_class is not None else ():
                 yield {**json.loads(text), "source": "FromClass", "requests": [name]}
 
-    def made_up(self, pod: int, node: int) -> tuple[DeviceClaim, tuple[dict[str, Any], ...]]:
+    def generated_claim(self, pod: int, node: int) -> tuple[DeviceClaim, tuple[dict[str, Any], ...]]:
         """Return the claim for a pod's extended resources on a node, and which request serves which."""
         resources = served_resources(self._cluster, pod, node)
         spec = self._cluster.pods[pod].pod.spec
@@ -98,35 +98,35 @@ class ClaimStatuses:
         return claim, tuple(mappings)
 
 
-def _wants(asked: DeviceClaim) -> Iterator[tuple[str, ExactDeviceRequest | DeviceSubRequest]]:
+def _requests_by_name(claim: DeviceClaim) -> Iterator[tuple[str, ExactDeviceRequest | DeviceSubRequest]]:
     """Yield each request and alternative under the name that results have."""
-    for request in asked.requests:
+    for request in claim.requests:
         if request.exactly is not None:
             yield request.name, request.exactly
         for alternative in request.first_available:
             yield f"{request.name}/{alternative.name}", alternative
 
 
-def _of_claim(asked: DeviceClaim, wants: Mapping[str, object]) -> Iterator[dict[str, Any]]:
+def _of_claim(claim: DeviceClaim, requests: Mapping[str, object]) -> Iterator[dict[str, Any]]:
     """Yield the claim's own configurations that are for a request that is served, or for all."""
-    served = {*wants, *(name.partition("/")[0] for name in wants)}
-    for text in asked.config:
+    served = {*requests, *(name.partition("/")[0] for name in requests)}
+    for text in claim.config:
         config = json.loads(text)
         if not config.get("requests") or not served.isdisjoint(config["requests"]):
             yield {**config, "source": "FromClaim"}
 
 
-def written_spec(asked: DeviceClaim) -> dict[str, Any]:
+def written_spec(claim: DeviceClaim) -> dict[str, Any]:
     """Write the spec of a claim for extended resources, whose requests are plain counts of a class."""
-    return {"devices": {"requests": [_plain(request) for request in asked.requests]}}
+    return {"devices": {"requests": [_plain(request) for request in claim.requests]}}
 
 
 def _plain(request: DeviceRequest) -> dict[str, Any]:
     assert request.exactly is not None
     exactly = request.exactly
-    wanted = {
+    document = {
         "deviceClassName": exactly.device_class_name,
         "allocationMode": exactly.allocation_mode,
         "count": exactly.count,
     }
-    return {"name": request.name, "exactly": wanted}
+    return {"name": request.name, "exactly": document}

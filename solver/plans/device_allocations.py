@@ -27,31 +27,31 @@ def chosen_devices(cluster: Cluster, plan: Plan) -> dict[str, Allocation]:
 
 
 def read_allocations(cluster: Cluster, allocations: tuple[dict[str, Any], ...]) -> dict[str, Allocation]:
-    """Reverse `written`, skipping claims with unknown devices."""
+    """Reverse `allocation_documents`, skipping claims with unknown devices."""
     index = device_index(cluster)
     if index is None or not allocations:
         return {}
     newest = newest_devices(index)
-    found: dict[str, Allocation] = {}
+    by_claim: dict[str, Allocation] = {}
     for item in allocations:
         try:
-            found[item["claim"]] = reread(item["devices"], newest.__getitem__, item["node"] or "")
+            by_claim[item["claim"]] = reread(item["devices"], newest.__getitem__, item["node"] or "")
         except KeyError:
             continue
-    return found
+    return by_claim
 
 
 def newest_devices(index: DeviceIndex) -> dict[DeviceId, Device]:
     """Return each device by its id, as the newest generation of its pool has it."""
     newest: dict[DeviceId, Device] = {}
     for device in index.inventory.devices:
-        known = newest.get(device.id)
-        if known is None or known.slice.generation <= device.slice.generation:
+        previous = newest.get(device.id)
+        if previous is None or previous.slice.generation <= device.slice.generation:
             newest[device.id] = device
     return newest
 
 
-def written(allocations: Mapping[str, Allocation]) -> tuple[dict[str, Any], ...]:
+def allocation_documents(allocations: Mapping[str, Allocation]) -> tuple[dict[str, Any], ...]:
     """Write the allocations of a round as a plan has them."""
     return tuple(
         {"claim": key, "node": allocation.node, "devices": allocation.document()}
@@ -59,7 +59,7 @@ def written(allocations: Mapping[str, Allocation]) -> tuple[dict[str, Any], ...]
     )
 
 
-def faults_of_devices(
+def device_errors(
     cluster: Cluster, end: State, chosen: Mapping[str, Allocation], homes: Mapping[str, int]
 ) -> Iterator[str]:
     """Yield the errors in a round's allocations, checked in its final state.
@@ -68,19 +68,19 @@ def faults_of_devices(
     """
     if end.claims is None or not chosen:
         return
-    held = {key: a for key, a in end.claims.allocations.items() if key not in chosen}
+    existing = {key: a for key, a in end.claims.allocations.items() if key not in chosen}
     new = []
     for key, allocation in sorted(chosen.items()):
         node = homes.get(key)
-        asked = None if node is None else _asked(cluster, end, key, node)
-        if node is None or asked is None:
+        requests = None if node is None else _requests_of(cluster, end, key, node)
+        if node is None or requests is None:
             yield f"claim {key} is allocated but no pod uses it"
         else:
-            new.append(NewAllocation(key, asked, allocation, cluster.node_names[node]))
-    yield from faults(cluster.snapshot, new, held)
+            new.append(NewAllocation(key, requests, allocation, cluster.node_names[node]))
+    yield from faults(cluster.snapshot, new, existing)
 
 
-def _asked(cluster: Cluster, end: State, key: str, node: int) -> DeviceClaim | None:
+def _requests_of(cluster: Cluster, end: State, key: str, node: int) -> DeviceClaim | None:
     """Return a claim's requests on the node of the pod that allocated it, or None."""
     index = device_index(cluster)
     assert index is not None

@@ -28,7 +28,7 @@ from ...models.plan import (
     Unschedulable,
 )
 from .apply import apply_moves
-from .device_allocations import written
+from .device_allocations import allocation_documents
 from .objective import ObjectiveVector, end_state
 from .objects import objects_of
 
@@ -66,11 +66,11 @@ def build_plan(
         for t in valuation.tiers
     )
     initial = State.initial(cluster).node_of
-    bound_at = bound_nodes(outcome.moves)
+    bound_to = bound_nodes(outcome.moves)
     evictions = tuple(
         Eviction(
             pod=keys[v],
-            node=names[int(initial[v]) if initial[v] >= 0 else bound_at[v]],
+            node=names[int(initial[v]) if initial[v] >= 0 else bound_to[v]],
             preemptor=None if p is None else keys[p],
             violates=valuation.violates.get(v, ()),
         )
@@ -114,11 +114,11 @@ def build_plan(
             for d in domains
             if isinstance(d.group, Composite)
         ),
-        allocations=written(outcome.allocations),
+        allocations=allocation_documents(outcome.allocations),
         fallbacks=fallbacks_of(cluster, outcome),
-        # before the end state is nominated on
+        # before `_unschedulable` adds nominations to the end state
         objects=objects_of(cluster, steps, outcome.moves, violating, outcome.allocations, end),
-        unschedulable=_left_out(cluster, outcome, end),
+        unschedulable=_unschedulable(cluster, outcome, end),
         limits=limits_of(cluster),
         weight_by=cluster.snapshot.weight_by,
         stats=stats,
@@ -148,23 +148,25 @@ def _step(cluster: Cluster, move: Move) -> Step:
             return Step(deallocate=claim_keys(cluster)[claim])
 
 
-def _left_out(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unschedulable, ...]:
+def _unschedulable(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unschedulable, ...]:
     """Diagnose one pod of each kind; `end` is the state in which the moves end, without nominations."""
     nominate_waiting(outcome, end)
-    told: dict[Hashable, Diagnosis] = {}
-    found = []
-    for i, kind in left_out(cluster, outcome):
-        if kind not in told:
-            told[kind] = diagnose(cluster, end, i)
-        found.append(
+    diagnoses: dict[Hashable, Diagnosis] = {}
+    entries = []
+    for i, kind in unscheduled_pods(cluster, outcome):
+        if kind not in diagnoses:
+            diagnoses[kind] = diagnose(cluster, end, i)
+        entries.append(
             Unschedulable(
-                pod=cluster.pods[i].key, message=told[kind].message, blocked_by=told[kind].blocked_by
+                pod=cluster.pods[i].key,
+                message=diagnoses[kind].message,
+                blocked_by=diagnoses[kind].blocked_by,
             )
         )
-    return tuple(found)
+    return tuple(entries)
 
 
-def left_out(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, Hashable]]:
+def unscheduled_pods(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, Hashable]]:
     """Yield each unscheduled pod and its kind; pods of one kind get the same reason.
 
     A pod that waits for its nominated node gets a message of its own.

@@ -19,8 +19,8 @@ from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ...models.memory import collection_paused
 from ..deadline import monotonic
-from .apply import devices_lacking
-from .document import left_out, nominate_waiting, steps_of
+from .apply import unallocated_claims
+from .document import nominate_waiting, steps_of, unscheduled_pods
 from .nominations import derive_nominations
 from .objective import end_state
 from .objects import objects_of
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 # Steps that are rehearsed.
 _SAMPLE: Final = 256
 
-# How often the state of the input is set up beyond the rehearsal, and the share of all work to the rehearsed:
-# lists are compared besides, domains counted, tiers valued. Measured on racks and on the openb trace.
+# How often the initial state is built outside the sample, and the ratio of all work to the sampled work.
+# The rest compares lists, counts domains and evaluates tiers. Measured on racks and on the openb trace.
 _ROUNDS: Final = 4
 _SHARE: Final = 2.25
 
@@ -46,10 +46,10 @@ _SHARE: Final = 2.25
 _EXCHANGED: Final = 0.1
 
 # The share of greedy's CPU time after which no more unscheduled pods are sampled.
-_ASKING: Final = 0.01
+_SAMPLING_SHARE: Final = 0.01
 
 
-class Spent(NamedTuple):
+class Duration(NamedTuple):
     """The duration of some work.
 
     Attributes
@@ -58,26 +58,26 @@ class Spent(NamedTuple):
         Wall time and thread CPU time, in seconds.
     """
 
-    clock: float
-    processor: float
+    wall: float
+    cpu: float
 
     @classmethod
-    def now(cls) -> Spent:
+    def now(cls) -> Duration:
         """Read both clocks."""
         return cls(monotonic(), time.thread_time())
 
-    def since(self) -> Spent:
+    def since(self) -> Duration:
         """Return the time spent since this reading."""
-        now = Spent.now()
-        return Spent(now.clock - self.clock, now.processor - self.processor)
+        now = Duration.now()
+        return Duration(now.wall - self.wall, now.cpu - self.cpu)
 
     @property
     def stretch(self) -> float:
-        """Seconds on the clock for one of processor time, at least 1."""
-        return max(1.0, self.clock / self.processor) if self.processor > 0 else 1.0
+        """The ratio of wall time to CPU time, at least 1."""
+        return max(1.0, self.wall / self.cpu) if self.cpu > 0 else 1.0
 
 
-def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Spent) -> float:
+def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Duration) -> float:
     """Estimate the wall time, in seconds, of building and replaying a plan.
 
     Parameters
@@ -92,55 +92,59 @@ def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Spent) -> floa
     _rehearse(cluster, outcome, moves[:_SAMPLE])
     # A full garbage collection during the sample would also be extrapolated to all other steps.
     with collection_paused():
-        initial = _processor(lambda: State.initial(cluster))
-        some = _processor(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE]))
-    steps = some * max(1, len(moves) / _SAMPLE) + _ROUNDS * initial
-    return greedy.stretch * (_SHARE * steps + _left_out(cluster, outcome, _SHARE * some / _SAMPLE, greedy))
+        initial = _cpu_seconds(lambda: State.initial(cluster))
+        sample_seconds = _cpu_seconds(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE]))
+    steps = sample_seconds * max(1, len(moves) / _SAMPLE) + _ROUNDS * initial
+    return greedy.stretch * (
+        _SHARE * steps + _unscheduled_seconds(cluster, outcome, _SHARE * sample_seconds / _SAMPLE, greedy)
+    )
 
 
-def _left_out(cluster: Cluster, outcome: Outcome, step: float, greedy: Spent) -> float:
+def _unscheduled_seconds(cluster: Cluster, outcome: Outcome, step: float, greedy: Duration) -> float:
     """Estimate the CPU time for greedy's unscheduled pods, given the cost of one placed pod."""
     if len(outcome.placed) == len(cluster.pending):
         return 0.0
     end = end_state(cluster, outcome)
     # Each is either placed or explained in the plan, never both.
-    placed = step * _placed_besides(cluster, outcome, end)
-    return max(placed, _reasons(cluster, outcome, end, greedy.processor))
+    placed = step * _extra_placements(cluster, outcome, end)
+    return max(placed, _reasons(cluster, outcome, end, greedy.cpu))
 
 
-def _placed_besides(cluster: Cluster, outcome: Outcome, end: State) -> int:
+def _extra_placements(cluster: Cluster, outcome: Outcome, end: State) -> int:
     """Estimate how many of greedy's unscheduled pods a plan may place.
 
     The estimate is the number that fit, on average, into the total capacity that greedy leaves free, plus a
     tenth of the pods it placed, since each may be replaced by several smaller ones.
     """
-    left = [i for i in cluster.pending if i not in outcome.placed]
-    asked = cluster.usage[left].astype(float).mean(axis=0)
+    unscheduled = [i for i in cluster.pending if i not in outcome.placed]
+    mean_request = cluster.usage[unscheduled].astype(float).mean(axis=0)
     free = np.maximum(cluster.allocatable - end.requested, 0).astype(float).sum(axis=1)
-    wanted = asked > 0
-    fit = min((free[wanted] / asked[wanted]).tolist(), default=inf)
-    return int(min(len(left), fit + _EXCHANGED * len(outcome.placed)))
+    requested = mean_request > 0
+    fit = min((free[requested] / mean_request[requested]).tolist(), default=inf)
+    return int(min(len(unscheduled), fit + _EXCHANGED * len(outcome.placed)))
 
 
 def _reasons(cluster: Cluster, outcome: Outcome, end: State, greedy: float) -> float:
     """Estimate the CPU time to explain the unscheduled pods, from a sample of their kinds.
 
-    It is no more than greedy took to find that out of as many pods.
+    It is at most the time that greedy spent on as many pods.
     """
-    kinds = list({kind: i for i, kind in left_out(cluster, outcome)}.values())
+    kinds = list({kind: i for i, kind in unscheduled_pods(cluster, outcome)}.values())
     if not kinds:
         return 0.0
-    spent, asked = 0.0, 0
+    spent, sampled = 0.0, 0
     nominate_waiting(outcome, end)
     for i in Random(0).sample(kinds, len(kinds)):
-        spent += _processor(partial(diagnose, cluster, end, i))
-        asked += 1
-        if spent >= _ASKING * greedy:
+        spent += _cpu_seconds(partial(diagnose, cluster, end, i))
+        sampled += 1
+        if spent >= _SAMPLING_SHARE * greedy:
             break
-    return min(spent / asked * len(kinds), (1 - len(outcome.placed) / max(1, len(cluster.pending))) * greedy)
+    return min(
+        spent / sampled * len(kinds), (1 - len(outcome.placed) / max(1, len(cluster.pending))) * greedy
+    )
 
 
-def _processor(work: Callable[[], object]) -> float:
+def _cpu_seconds(work: Callable[[], object]) -> float:
     begin = time.thread_time()
     work()
     return time.thread_time() - begin
@@ -150,11 +154,11 @@ def _rehearse(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> No
     """Order, document and replay a sample of the moves."""
     initial = State.initial(cluster)
     binds = [move for move in moves if isinstance(move, Bind)]
-    own = {key for move in binds for key in devices_lacking(cluster, initial, move.pod)}
-    allocations = {key: outcome.allocations[key] for key in own if key in outcome.allocations}
+    claims = {key for move in binds for key in unallocated_claims(cluster, initial, move.pod)}
+    allocations = {key: outcome.allocations[key] for key in claims if key in outcome.allocations}
     part = Outcome(moves, {move.pod: move.node for move in binds}, allocations=allocations)
     steps = steps_of(cluster, part)
     derive_nominations(cluster, initial, moves, allocations)
     follow(cluster, moves, allocations)
-    for _ in ("written down", "compared"):
+    for _ in ("built", "compared"):
         objects_of(cluster, steps, moves, (), allocations, end_state(cluster, part))

@@ -9,7 +9,7 @@ from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
 from ...models.progress import ProgressListener, unwatched
 from .apply import new_allocations
-from .objective import ObjectiveVector, valuate
+from .objective import ObjectiveVector, evaluate_outcome
 from .outcome import Outcome
 from .replay import inadmissible
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 
 def greedy_outcome(
-    cluster: Cluster, prefer: str = "none", watch: ProgressListener = unwatched
+    cluster: Cluster, prefer: str = "none", listener: ProgressListener = unwatched
 ) -> tuple[Outcome, ObjectiveVector]:
     """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
-    run = run_to_quiescence(cluster, watch)
+    run = run_to_quiescence(cluster, listener)
     outcome = Outcome(
         moves=tuple(run.steps),
         placed=dict(run.node_of_new),
@@ -30,6 +30,6 @@ def greedy_outcome(
         waiting=dict(run.state.nominated),
         allocations=new_allocations(State.initial(cluster), run.state),
     )
-    valuation = valuate(cluster, outcome, prefer, end=run.state)
-    admissible = valuation.guarded and not any(True for _ in inadmissible(cluster, outcome.moves))
+    valuation = evaluate_outcome(cluster, outcome, prefer, end=run.state)
+    admissible = valuation.within_limits and not any(True for _ in inadmissible(cluster, outcome.moves))
     return replace(outcome, admissible=admissible), valuation

@@ -24,8 +24,8 @@ def derive_nominations(
 ) -> Outcome:
     """Return the outcome of valid moves: its nominations, and the preemptor of each victim.
 
-    A placement is a nomination when at its step it would fail were the earlier victims still running: a
-    second state that no pod leaves answers that.
+    A placement is a nomination if it would fail at its step with the earlier victims still running. This is
+    tested on a second state, from which no pod is evicted.
     """
     nominated: set[int] = set()
     first = next((k for k, move in enumerate(moves) if isinstance(move, Leave)), None)
@@ -44,5 +44,5 @@ def derive_nominations(
     for victim, preemptor in served.items():
         if preemptor is not None and preemptor in victims:
             victims[preemptor].append(victim)
-    nominations = {pod: tuple(gone) for pod, gone in victims.items()}
+    nominations = {pod: tuple(evicted) for pod, evicted in victims.items()}
     return Outcome(tuple(moves), placed, nominations, served, allocations)

@@ -68,7 +68,7 @@ class ObjectiveVector:
 
     tiers: tuple[TierValue, ...]
     violates: Mapping[int, tuple[str, ...]]
-    guarded: bool
+    within_limits: bool
     in_turn: bool = True
 
     @property
@@ -81,7 +81,7 @@ class ObjectiveVector:
         return {t.name: t.value for t in self.tiers}
 
 
-def valuate(
+def evaluate_outcome(
     cluster: Cluster, outcome: Outcome, prefer: str = "none", *, end: State | None = None
 ) -> ObjectiveVector:
     """Compute every tier of an outcome, most important first.
@@ -92,11 +92,11 @@ def valuate(
         The outcome's final state, if already known; it is not modified.
     """
     pods = cluster.pods
-    leaving = [v for v in outcome.victims if not pods[v].terminating]
-    charges = _charges(cluster, outcome, leaving)
+    evicted = [v for v in outcome.victims if not pods[v].terminating]
+    charges = _charges(cluster, outcome, evicted)
     allowed = [b.allowed for b in budgets(cluster)]
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
-    guarded = violating is not None and not any(True for _ in broken_limits(cluster, leaving, 0))
+    within_limits = violating is not None and not any(True for _ in broken_limits(cluster, evicted, 0))
     if violating is None:
         free = [c.unguarded() for c in charges]
         violating = violating_victims(free, allowed, cluster.snapshot.limits.violations)
@@ -105,7 +105,7 @@ def valuate(
 
     placed = Counter(pods[i].priority for i in outcome.placed)
     costs: Counter[str] = Counter()
-    for v in leaving:
+    for v in evicted:
         costs.update(_cost(cluster, v, violates=v in violating))
     values: list[TierValue] = []
     weights = placed_weight(cluster, outcome.placed)
@@ -127,8 +127,8 @@ def valuate(
     shortfall = desired_count_shortfall(cluster, end, outcome.placed)
     values.append(TierValue(tiers.DESIRED_COUNT, "min", shortfall))
     if _prefers_topology(cluster):
-        apart = preferred_topology_excess(cluster, end, outcome.placed)
-        values.append(TierValue(tiers.PREFERRED_TOPOLOGY, "min", apart))
+        topology_excess = preferred_topology_excess(cluster, end, outcome.placed)
+        values.append(TierValue(tiers.PREFERRED_TOPOLOGY, "min", topology_excess))
     if prefer != "none":
         sense, value_of = PREFERENCE_VALUES[prefer]
         values.append(TierValue(prefer, sense, value_of(cluster, end, outcome.placed)))
@@ -136,7 +136,7 @@ def valuate(
     return ObjectiveVector(
         tiers=tuple(values),
         violates=_violates(cluster, charges, allowed, violating),
-        guarded=guarded,
+        within_limits=within_limits,
         in_turn={c.pod for c, refusing in in_turn(charges, allowed) if refusing} == violating,
     )
 
@@ -144,8 +144,8 @@ def valuate(
 @cached(Dependency.STRUCTURE)
 def _prefers_topology(cluster: Cluster) -> bool:
     """Whether the round has the tier: some group with a preferred key may gain a member."""
-    coming = frozenset(cluster.round)
-    return any(g.preferred_keys and not coming.isdisjoint(g.members) for g in groups(cluster))
+    incoming = frozenset(cluster.round)
+    return any(g.preferred_keys and not incoming.isdisjoint(g.members) for g in groups(cluster))
 
 
 def end_state(cluster: Cluster, outcome: Outcome) -> State:
@@ -155,7 +155,7 @@ def end_state(cluster: Cluster, outcome: Outcome) -> State:
     return state
 
 
-def _charges(cluster: Cluster, outcome: Outcome, leaving: Sequence[int]) -> list[Charge]:
+def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list[Charge]:
     """Budgets of each victim, in the order of the marks, and whether it may violate them (KEP-4664)."""
     pods = cluster.pods
     strongest: dict[int, int] = {}
@@ -166,18 +166,18 @@ def _charges(cluster: Cluster, outcome: Outcome, leaving: Sequence[int]) -> list
     names = [n for level, qs in victim_priorities(cluster).items() for n in _tiers_of_victims(level, qs)]
     prices: dict[tuple[int, int | None], tuple[int, ...]] = {}
     charges = []
-    for v in sorted(leaving, key=turn.__getitem__):
-        drawn = tuple(charged_budgets(cluster, v))
-        if not drawn:
+    for v in sorted(evicted, key=turn.__getitem__):
+        charged = tuple(charged_budgets(cluster, v))
+        if not charged:
             continue
         priority, guard = pods[v].priority, pods[v].guard
-        here = max(strongest.get(n, priority) for n in preemptor_nodes(cluster, v))
-        may = guard is None or here >= max(guard, priority + 1)
+        highest_priority = max(strongest.get(n, priority) for n in preemptor_nodes(cluster, v))
+        may_violate = guard is None or highest_priority >= max(guard, priority + 1)
         if (priority, guard) not in prices:
             change = _cost(cluster, v, violates=True)
             change.subtract(_cost(cluster, v, violates=False))
             prices[priority, guard] = tuple(change[name] for name in names)
-        charges.append(Charge(v, drawn, prices[priority, guard], may))
+        charges.append(Charge(v, charged, prices[priority, guard], may_violate))
     return charges
 
 
@@ -189,7 +189,7 @@ def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
     """Return the tiers that count a victim; a guarded violation counts if its guard is reached."""
     levels, priority, guard = cluster.levels, cluster.pods[victim].priority, cluster.pods[victim].guard
     level = charged_level(levels, priority, guard if violates else None)
-    if level is None:  # its guard is above the whole queue: no plan, valued for what it is without the guard
+    if level is None:  # no pending pod reaches its guard: the outcome is invalid, so ignore the guard
         level = charged_level(levels, priority)
     if level is None:
         return Counter()
@@ -199,15 +199,15 @@ def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
 def _violates(
     cluster: Cluster, charges: Sequence[Charge], allowed: Sequence[int], violating: frozenset[int]
 ) -> dict[int, tuple[str, ...]]:
-    """Name the budgets that refuse each violating victim at its turn.
+    """Name the PDBs that reject each violating victim at its turn.
 
     If the filters require it to leave before others and no budget refuses it yet, these are the budgets that
     are exhausted at that point.
     """
     keys = [b.key for b in budgets(cluster)]
-    drawn = Counter(b for c in charges if c.pod not in violating for b in c.budgets)
+    charged = Counter(b for c in charges if c.pod not in violating for b in c.budgets)
     return {
-        c.pod: tuple(keys[b] for b in refusing or c.budgets if drawn[b] >= allowed[b])
+        c.pod: tuple(keys[b] for b in refusing or c.budgets if charged[b] >= allowed[b])
         for c, refusing in in_turn(charges, allowed, violating)
         if c.pod in violating
     }

@@ -50,7 +50,7 @@ def objects_of(
     end : State
         The state in which the moves end; it is only read.
     """
-    covered, refused = _asked_for(cluster, asked(steps, violating))
+    covered, refused = _eviction_verdicts(cluster, asked(steps, violating))
     volumes = _volume_claims(cluster, moves, end)
     pods = []
     for i in dict.fromkeys(m.pod for m in moves if not isinstance(m, Deallocate)):
@@ -69,17 +69,19 @@ def objects_of(
     return PlanObjects(
         pods=tuple(pods),
         claims=_claims(cluster, moves, pods, allocations),
-        volume_claims=tuple(volume for mine in volumes.values() for volume in mine),
+        volume_claims=tuple(volume for claims in volumes.values() for volume in claims),
     )
 
 
-def _asked_for(cluster: Cluster, steps: Iterable[Step]) -> tuple[dict[int, tuple[str, ...]], frozenset[int]]:
-    """Return the budgets of each victim as the eviction API sees them, and whom it refuses in this order.
+def _eviction_verdicts(
+    cluster: Cluster, steps: Iterable[Step]
+) -> tuple[dict[int, tuple[str, ...]], frozenset[int]]:
+    """Return each victim's PDBs as the Eviction API sees them, and the victims that it rejects.
 
     It treats an empty selector as matching all pods, whereas preemption matches none, and it does not
     evaluate pods with several budgets. Source: registry/core/pod/storage/eviction.go.
     """
-    left = {b.key: b.status.disruptions_allowed or 0 for b in cluster.snapshot.pod_disruption_budgets}
+    allowed = {b.key: b.status.disruptions_allowed or 0 for b in cluster.snapshot.pod_disruption_budgets}
     covered: dict[int, tuple[str, ...]] = {}
     refused = set()
     for step in steps:
@@ -87,38 +89,38 @@ def _asked_for(cluster: Cluster, steps: Iterable[Step]) -> tuple[dict[int, tuple
             continue
         i = cluster.pod_index[step.mark]
         pod = cluster.pods[i].pod
-        mine = [budget.source for budget in covering(cluster, i)]
-        covered[i] = tuple(b.key for b in mine)
-        if len(mine) != 1 or pod.name in mine[0].status.disrupted_pods:
+        pdbs = [budget.source for budget in covering(cluster, i)]
+        covered[i] = tuple(b.key for b in pdbs)
+        if len(pdbs) != 1 or pod.name in pdbs[0].status.disrupted_pods:
             continue
-        if left[mine[0].key] <= 0:
+        if allowed[pdbs[0].key] <= 0:
             refused.add(i)
         else:
-            left[mine[0].key] -= 1
+            allowed[pdbs[0].key] -= 1
     return covered, frozenset(refused)
 
 
 def _volume_claims(
     cluster: Cluster, moves: Sequence[Move], end: State
 ) -> dict[int, tuple[TouchedVolumeClaim, ...]]:
-    """Return the claims to volumes that are bound with each pod: with the first one that uses them."""
+    """Return the PersistentVolumeClaims that are bound with each pod, the first that uses them."""
     if end.volumes is None:
         return {}
     assumed, storage, uses = end.volumes.assumed, storage_of(cluster), uses_of(cluster)
-    found: dict[int, tuple[TouchedVolumeClaim, ...]] = {}
-    told: set[str] = set()
+    by_pod: dict[int, tuple[TouchedVolumeClaim, ...]] = {}
+    listed: set[str] = set()
     for move in moves:
         if not isinstance(move, Bind):
             continue
-        mine = []
+        claims = []
         for key in dict.fromkeys(use.key for use in uses.of(move.pod).claims):
-            if key in told or not (key in assumed.volume_of or key in assumed.node_of):
+            if key in listed or not (key in assumed.volume_of or key in assumed.node_of):
                 continue
-            told.add(key)
+            listed.add(key)
             uid = storage.claims[key].metadata.uid
             if key in assumed.volume_of:
                 volume = storage.volumes[assumed.volume_of[key]]
-                mine.append(
+                claims.append(
                     TouchedVolumeClaim(
                         claim=key,
                         uid=uid,
@@ -129,10 +131,10 @@ def _volume_claims(
                 )
             else:
                 node = cluster.node_names[assumed.node_of[key]]
-                mine.append(TouchedVolumeClaim(claim=key, uid=uid, node=node))
-        if mine:
-            found[move.pod] = tuple(mine)
-    return found
+                claims.append(TouchedVolumeClaim(claim=key, uid=uid, node=node))
+        if claims:
+            by_pod[move.pod] = tuple(claims)
+    return by_pod
 
 
 def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation]) -> tuple[Reservation, ...]:
@@ -141,10 +143,10 @@ def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation
     if index is None:
         return ()
     pod = cluster.pods[i].pod
-    own = [key for key in (f"{pod.key}{EXTENDED}",) if key in allocations]
+    generated = [key for key in (f"{pod.key}{EXTENDED}",) if key in allocations]
     groups = _pod_groups_by_key(cluster)
-    found = []
-    for key, consumer in index.consumers_of(i, own):
+    reservations = []
+    for key, consumer in index.consumers_of(i, generated):
         if isinstance(consumer, int):
             reference = {"resource": "pods", "name": pod.name, "uid": pod.metadata.uid}
         else:
@@ -156,8 +158,8 @@ def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation
                 "name": name,
                 "uid": uid,
             }
-        found.append(Reservation(claim=key, consumer=reference))
-    return tuple(found)
+        reservations.append(Reservation(claim=key, consumer=reference))
+    return tuple(reservations)
 
 
 def _claims(
@@ -173,44 +175,44 @@ def _claims(
     touched = {key: -1 for key in allocations}
     touched |= {claim_keys(cluster)[m.claim]: -1 for m in moves if isinstance(m, Deallocate)}
     touched |= {r.claim: numbers[pod.pod] for pod in pods for r in pod.reservations}
-    going = {numbers[pod.pod] for pod in pods} - places.keys()
+    evicted = {numbers[pod.pod] for pod in pods} - places.keys()
     for key, claim in index.claims.items():
         consumers = (index.consumer(claim.namespace, reference) for reference in claim.status.reserved_for)
-        if key not in touched and any(consumer in going for consumer in consumers):
+        if key not in touched and any(consumer in evicted for consumer in consumers):
             touched[key] = -1
     statuses = ClaimStatuses(cluster) if allocations else None
-    found = []
+    claims = []
     for key in sorted(touched):
-        held, written = index.claims.get(key), None
-        if held is not None:
+        existing, written = index.claims.get(key), None
+        if existing is not None:
             if key in allocations and statuses is not None:
-                written = statuses.allocation(held.spec.devices, allocations[key])
-            found.append(
+                written = statuses.allocation(existing.spec.devices, allocations[key])
+            claims.append(
                 TouchedClaim(
                     claim=key,
-                    api_version=held.api_version,
-                    uid=held.metadata.uid,
+                    api_version=existing.api_version,
+                    uid=existing.metadata.uid,
                     consumers=tuple(
                         reference.model_dump(by_alias=True, mode="json", exclude_defaults=True)
-                        for reference in held.status.reserved_for
+                        for reference in existing.status.reserved_for
                     ),
-                    allocated=held.status.allocation is not None,
+                    allocated=existing.status.allocation is not None,
                     allocation=written,
                 )
             )
         elif statuses is not None and (pod := touched[key]) >= 0:
-            asked_for, mappings = statuses.made_up(pod, places[pod])
-            found.append(
+            requests, mappings = statuses.generated_claim(pod, places[pod])
+            claims.append(
                 TouchedClaim(
                     claim=key,
                     api_version=_served_version(cluster),
                     uid="",
-                    allocation=statuses.allocation(asked_for, allocations[key]),
-                    spec=written_spec(asked_for),
+                    allocation=statuses.allocation(requests, allocations[key]),
+                    spec=written_spec(requests),
                     request_mappings=mappings,
                 )
             )
-    return tuple(found)
+    return tuple(claims)
 
 
 def _served_version(cluster: Cluster) -> Any:

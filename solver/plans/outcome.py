@@ -69,7 +69,7 @@ class SolvedRound:
 
 
 def dump(cluster: Cluster, outcome: Outcome) -> dict[str, Any]:
-    """Return an outcome by the names of things, for the document of an internal error."""
+    """Return an outcome with names instead of indices, for the document of an internal error."""
     keys, names = [p.key for p in cluster.pods], cluster.node_names
 
     def named(move: Move) -> list[str | None]:

@@ -54,7 +54,7 @@ def preemptors(
             # from this step on the pod, or its gang, serves no further victim
             begun = k if gang is None else opened.setdefault(gang, k)
             bound_on.setdefault(move.node, []).append((begun, move.pod))
-    found: dict[int, int | None] = {}
+    by_victim: dict[int, int | None] = {}
     for k, move in enumerate(moves):
         if isinstance(move, Leave):
             candidates = [
@@ -64,5 +64,5 @@ def preemptors(
                 if begun > k and serves(cluster, pod, move.pod)
             ]
             nominated = (pod for pod in candidates if pod in first)
-            found[move.pod] = next(nominated, candidates[0] if candidates else None)
-    return found
+            by_victim[move.pod] = next(nominated, candidates[0] if candidates else None)
+    return by_victim

@@ -18,11 +18,11 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_
 from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.progress import ProgressListener, unwatched
-from .apply import apply_moves, devices_lacking, new_allocations, refused_devices
-from .device_allocations import chosen_devices, faults_of_devices, written
+from .apply import apply_moves, device_rejection, new_allocations, unallocated_claims
+from .device_allocations import allocation_documents, chosen_devices, device_errors
 from .document import fallbacks_of, limits_of
 from .nominations import derive_nominations
-from .objective import valuate
+from .objective import evaluate_outcome
 from .objects import objects_of
 from .outcome import Outcome
 from .preemptors import preemptors
@@ -41,10 +41,12 @@ class ReplayFailure(KubestowError):
     exit_code: ClassVar[int] = 1
 
 
-def replay(cluster: Cluster, plan: Plan, prefer: str = "none", watch: ProgressListener = unwatched) -> State:
+def replay(
+    cluster: Cluster, plan: Plan, prefer: str = "none", listener: ProgressListener = unwatched
+) -> State:
     """Check a plan against the framework; return the state in which its steps end.
 
-    `watch` receives the number of steps replayed.
+    `listener` receives the number of steps replayed.
 
     Raises
     ------
@@ -53,21 +55,21 @@ def replay(cluster: Cluster, plan: Plan, prefer: str = "none", watch: ProgressLi
     """
     moves = moves_of(cluster, plan)
     chosen = chosen_devices(cluster, plan)
-    run = follow(cluster, moves, chosen, watch)
-    if run.fault:
-        raise ReplayFailure(f"the plan fails its replay: {run.fault}")
+    run = follow(cluster, moves, chosen, listener)
+    if run.error:
+        raise ReplayFailure(f"the plan fails its replay: {run.error}")
     if plan.stats.admissible:
-        for fault in inadmissible(cluster, moves):
-            raise ReplayFailure(f"the plan is not admissible: {fault}")
+        for error in inadmissible(cluster, moves):
+            raise ReplayFailure(f"the plan is not admissible: {error}")
     outcome = outcome_of(plan, moves, chosen)
     violations = sum(bool(e.violates) for e in plan.evictions)
-    for fault in broken_limits(cluster, outcome.victims, violations):
-        raise ReplayFailure(f"the plan breaks a limit: {fault}")
-    for fault in (
-        *_faults_of_lists(cluster, plan, outcome, run.end),
-        *_faults_of_tiers(cluster, plan, outcome, run.end, prefer),
+    for error in broken_limits(cluster, outcome.victims, violations):
+        raise ReplayFailure(f"the plan breaks a limit: {error}")
+    for error in (
+        *_list_errors(cluster, plan, outcome, run.end),
+        *_tier_errors(cluster, plan, outcome, run.end, prefer),
     ):
-        raise ReplayFailure(f"the plan contradicts itself: {fault}")
+        raise ReplayFailure(f"the plan contradicts itself: {error}")
     return run.end
 
 
@@ -101,7 +103,7 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
     return moves
 
 
-class Run(NamedTuple):
+class StepRun(NamedTuple):
     """A sequence of moves applied step by step.
 
     Attributes
@@ -113,43 +115,43 @@ class Run(NamedTuple):
     """
 
     end: State
-    fault: str
+    error: str
 
 
 def follow(
     cluster: Cluster,
     moves: Sequence[Move],
     chosen: Mapping[str, Allocation],
-    watch: ProgressListener = unwatched,
-) -> Run:
+    listener: ProgressListener = unwatched,
+) -> StepRun:
     """Apply moves one after the other, each only if it is possible at its step."""
     state = State.initial(cluster)
     pending = frozenset(cluster.pending)
     homes: dict[str, int] = {}
     for number, move in enumerate(moves):
-        watch("replaying: steps", number, len(moves))
-        fault = _fault_of_step(cluster, state, move, chosen, pending)
-        if fault:
-            return Run(state, f"step {number} {fault}")
-        lacking = devices_lacking(cluster, state, move.pod) if isinstance(move, Bind) else ()
+        listener("replaying: steps", number, len(moves))
+        error = _step_error(cluster, state, move, chosen, pending)
+        if error:
+            return StepRun(state, f"step {number} {error}")
+        unallocated = unallocated_claims(cluster, state, move.pod) if isinstance(move, Bind) else ()
         apply_moves(cluster, state, [move], chosen)
         if isinstance(move, Bind) and state.claims is not None:
             allocated = state.claims.allocations
-            homes.update((key, move.node) for key in lacking if key in chosen and key in allocated)
-    return Run(state, next(faults_of_devices(cluster, state, chosen, homes), ""))
+            homes.update((key, move.node) for key in unallocated if key in chosen and key in allocated)
+    return StepRun(state, next(device_errors(cluster, state, chosen, homes), ""))
 
 
-def _fault_of_step(
+def _step_error(
     cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation], pending: frozenset[int]
 ) -> str:
     """Return why a step is invalid in a state, or an empty string if it is valid."""
     match move:
         case Deallocate(claim):
-            return _fault_of_deallocation(state, claim_keys(cluster)[claim])
+            return _deallocation_error(state, claim_keys(cluster)[claim])
         case Bind(pod, node):
             if pod not in pending or state.node_of[pod] >= 0:
                 return f"binds {cluster.pods[pod].key}, which is not pending"
-            return _fault_of_binding(cluster, state, pod, node, chosen)
+            return _binding_error(cluster, state, pod, node, chosen)
     key = cluster.pods[move.pod].key
     if state.node_of[move.pod] < 0:
         return f"moves {key}, which is not running"
@@ -158,7 +160,7 @@ def _fault_of_step(
     return "" if state.terminating[move.pod] else f"removes {key} before it is marked"
 
 
-def _fault_of_binding(
+def _binding_error(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> str:
     key = cluster.pods[pod].key
@@ -166,11 +168,11 @@ def _fault_of_binding(
     if not status.ok:
         reasons = ", ".join(status.reasons)
         return f"binds {key} to {cluster.node_names[node]}: {status.plugin}: {reasons}"
-    refused = refused_devices(cluster, state, pod, node, chosen)
+    refused = device_rejection(cluster, state, pod, node, chosen)
     return f"binds {key} to {cluster.node_names[node]} with {refused}" if refused else ""
 
 
-def _fault_of_deallocation(state: State, claim: str) -> str:
+def _deallocation_error(state: State, claim: str) -> str:
     """Return why a claim may not be deallocated, or an empty string if it may."""
     if state.claims is None or claim not in state.claims.allocations:
         return f"deallocates {claim}, which is not allocated"
@@ -184,16 +186,16 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
     pods = cluster.pods
     pending = set(cluster.pending)
     marked = {move.pod for move in moves if isinstance(move, Mark)}
-    left = pods_leaving(moves)
-    for pod in sorted(marked - left):
+    evicted = pods_leaving(moves)
+    for pod in sorted(marked - evicted):
         yield f"{pods[pod].key} is marked for eviction but never removed"
     for pod, preemptor in preemptors(cluster, moves).items():
         if pod in pending:
             yield f"{pods[pod].key} is bound and evicted in the same round"
         elif preemptor is None:
             yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
-    placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in left}
-    yield from faults_of_groups(cluster, placed, left)
+    placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in evicted}
+    yield from faults_of_groups(cluster, placed, evicted)
 
 
 def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> Outcome:
@@ -209,7 +211,7 @@ def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocatio
     return Outcome(tuple(moves), placed, {}, victims, chosen, plan.stats.admissible)
 
 
-def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> Iterator[str]:
+def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> Iterator[str]:
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     listed = len(plan.bindings) + len(plan.nominations)
     if plan.placed() != {keys[i]: names[n] for i, n in outcome.placed.items()} or listed != len(
@@ -232,11 +234,11 @@ def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State)
     ]
     if sorted(stated) != sorted(domains):
         yield "placements do not match the domains of the groups that gained members"
-    brought = new_allocations(State.initial(cluster), end)
-    if plan.allocations != written(brought):
+    allocations = new_allocations(State.initial(cluster), end)
+    if plan.allocations != allocation_documents(allocations):
         yield "allocations do not match the steps"
     if plan.scheduler == "optimal" and plan.stats.admissible:
-        yield from _faults_of_roles(cluster, plan, outcome)
+        yield from _role_errors(cluster, plan, outcome)
     if plan.limits != limits_of(cluster):
         yield "limits do not match the round's"
     if plan.fallbacks != fallbacks_of(cluster, outcome):
@@ -247,7 +249,7 @@ def _faults_of_lists(cluster: Cluster, plan: Plan, outcome: Outcome, end: State)
         yield "objects do not match the steps"
 
 
-def _faults_of_roles(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]:
+def _role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]:
     """Yield an error for each nomination or preemptor that does not follow from the steps."""
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     initial = State.initial(cluster)
@@ -264,11 +266,9 @@ def _faults_of_roles(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator
         yield "an eviction's node or preemptor does not match the steps"
 
 
-def _faults_of_tiers(
-    cluster: Cluster, plan: Plan, outcome: Outcome, end: State, prefer: str
-) -> Iterator[str]:
-    value = valuate(cluster, outcome, prefer, end=end)
-    if plan.stats.admissible and not value.guarded:
+def _tier_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State, prefer: str) -> Iterator[str]:
+    value = evaluate_outcome(cluster, outcome, prefer, end=end)
+    if plan.stats.admissible and not value.within_limits:
         yield "a guarded victim violates its PDB, or the violation limit is exceeded"
     stated = [(t.name, t.sense, t.value) for t in plan.tiers]
     if stated != [(t.name, t.sense, t.value) for t in value.tiers]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ..deadline import NEVER, Deadline
 from ..ordering.deferring import attempt
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -32,18 +32,20 @@ class Candidate:
 
     def revise(self, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> bool:
         """Replace the plan if the steps can be ordered and its vector is no worse; return whether it was."""
-        tried = attempt(self.cluster, moves, chosen)
-        outcome = tried.outcome()
+        attempted = attempt(self.cluster, moves, chosen)
+        outcome = attempted.outcome()
         if outcome is None:
             return False
-        value = valuate(self.cluster, outcome, self.prefer, end=tried.end)
-        if not value.guarded or value.costs > self.value.costs:
+        value = evaluate_outcome(self.cluster, outcome, self.prefer, end=attempted.end)
+        if not value.within_limits or value.costs > self.value.costs:
             return False
         self.outcome, self.value = outcome, value
         return True
 
 
-def refused(edits: Sequence[T], apply: Callable[[Sequence[T]], bool], deadline: Deadline = NEVER) -> list[T]:
+def apply_by_bisection(
+    edits: Sequence[T], apply: Callable[[Sequence[T]], bool], deadline: Deadline = NEVER
+) -> list[T]:
     """Apply edits in one batch, bisecting a batch that fails; return the edits that were not applied."""
     if not edits or apply(edits):
         return []
@@ -51,5 +53,7 @@ def refused(edits: Sequence[T], apply: Callable[[Sequence[T]], bool], deadline: 
         return list(edits)
     halves = edits[: len(edits) // 2], edits[len(edits) // 2 :]
     return [
-        edit for half in halves for edit in (half if deadline.expired else refused(half, apply, deadline))
+        edit
+        for half in halves
+        for edit in (half if deadline.expired else apply_by_bisection(half, apply, deadline))
     ]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def polished(
-    cluster: Cluster, found: RoundResult, baseline: Mapping[int, int], prefer: str, deadline: Deadline
+    cluster: Cluster, result: RoundResult, baseline: Mapping[int, int], prefer: str, deadline: Deadline
 ) -> RoundResult:
     """Reprieve needless victims, and relocate by scores until the deadline.
 
@@ -31,8 +31,8 @@ def polished(
 
     A `prefer` tier states the user's own criterion, so there is no relocation with one.
     """
-    plan = Candidate(cluster, found.best, found.valuation, prefer)
-    proven = all(attained for _, attained in found.bounds.values())
+    plan = Candidate(cluster, result.best, result.valuation, prefer)
+    proven = all(attained for _, attained in result.bounds.values())
     if not proven:
         with contained(), suppress(OutOfTime):
             reprieve(plan)
@@ -44,11 +44,11 @@ def polished(
                 reprieve(plan)
     with contained(), suppress(OutOfTime):
         drop_needless_waits(plan)
-    found_costs, bounds = found.valuation.costs, found.bounds
-    if plan.value.costs != found_costs:
-        known = Incumbent(cluster, plan.outcome, plan.value)
+    search_costs, bounds = result.valuation.costs, result.bounds
+    if plan.value.costs != search_costs:
+        incumbent = Incumbent(cluster, plan.outcome, plan.value)
         for k, tier in enumerate(plan.value.tiers):
-            known.add_bound(tier.name, trivial_bound(cluster, tier.name))
-            known.add_bound(tier.name, bounds[tier.name][0], found_costs[:k])
-        bounds = {name: (bound, bound == known.value(name)) for name, bound in known.bounds().items()}
-    return replace(found, best=plan.outcome, valuation=plan.value, bounds=bounds)
+            incumbent.add_bound(tier.name, trivial_bound(cluster, tier.name))
+            incumbent.add_bound(tier.name, bounds[tier.name][0], search_costs[:k])
+        bounds = {name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()}
+    return replace(result, best=plan.outcome, valuation=plan.value, bounds=bounds)

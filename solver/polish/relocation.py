@@ -27,7 +27,7 @@ from ...framework.state.moves import Bind
 from ..plans.apply import apply_moves, fits
 from ..plans.objective import end_state
 from ..plans.preemptors import serves
-from .candidate import refused
+from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -75,7 +75,7 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
         orders = (victims_first, moved_last) if old.victims else (moved_last,)
         return any(plan.revise(order, chosen) for order in orders)
 
-    refused(search.edits, apply, deadline)
+    apply_by_bisection(search.edits, apply, deadline)
 
 
 class _Relocation:
@@ -169,27 +169,27 @@ class _Relocation:
         node = self._baseline.get(pod)
         if node is None or self._move({pod: node}):
             return
-        here = self._node(pod)
+        current = self._node(pod)
         for other in self._partners(pod, self._pods[self._state.node_of[self._pods] == node]):
-            indifferent = self._baseline.get(other) == here or not self._soft[other]
-            if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: here}):
+            indifferent = self._baseline.get(other) == current or not self._soft[other]
+            if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: current}):
                 return
 
     def _follow_scores(self, pod: int) -> None:
-        here, framework = self._node(pod), framework_for(self._cluster, pod)
+        current, framework = self._node(pod), framework_for(self._cluster, pod)
         nodes, scores = self._scores(pod, None)
-        if scores.max() > scores[nodes == here][0]:
+        if scores.max() > scores[nodes == current][0]:
             self._move({pod: int(nodes[scores.argmax()])})
         if not self._soft[pod]:
             return
-        here = self._node(pod)
+        current = self._node(pod)
         nodes, scores = self._scores(pod, framework.static_mask(pod))
         gains = np.zeros(self._cluster.n_nodes, dtype=np.int64)
-        gains[nodes] = scores - scores[nodes == here][0]
+        gains[nodes] = scores - scores[nodes == current][0]
         others = self._pods[gains[self._state.node_of[self._pods]] > 0]
         for other in self._partners(pod, others, gains):
-            there = self._node(other)
-            if self._loss(other, here) < gains[there] and self._move({pod: there, other: here}):
+            target = self._node(other)
+            if self._loss(other, current) < gains[target] and self._move({pod: target, other: current}):
                 return
 
     def _loss(self, pod: int, node: int) -> int:
@@ -201,14 +201,14 @@ class _Relocation:
 
     def _scores(self, pod: int, among: Bools | None) -> tuple[Ints, Ints]:
         """Score the feasible nodes by all plugins, or the nodes in `among` by soft constraints only."""
-        state, here = self._state, self._node(pod)
+        state, current = self._state, self._node(pod)
         framework, devices = framework_for(self._cluster, pod), self._devices(pod)
         state.take_back(pod)
         nodes = framework.bindable(state, pod) if among is None else np.flatnonzero(among)
-        nodes = nodes[self._allowed(pod, here)[nodes]]
-        nodes = np.append(nodes[nodes != here], here)
+        nodes = nodes[self._allowed(pod, current)[nodes]]
+        nodes = np.append(nodes[nodes != current], current)
         by_plugin = framework.score(state, pod, nodes) if len(nodes) > 1 else {}
-        state.place(pod, here, devices)
+        state.place(pod, current, devices)
         total = np.zeros(len(nodes), dtype=np.int64)
         for name, scores in () if isinstance(by_plugin, Status) else by_plugin.items():
             if among is None or name in SOFT_PLUGINS:
@@ -216,17 +216,17 @@ class _Relocation:
         return nodes, total
 
     def _devices(self, pod: int) -> dict[str, Allocation]:
-        held = {} if self._state.claims is None else self._state.claims.allocations
-        return {key: held[key] for key in self.claims.get(pod, ()) if key in held}
+        allocations = {} if self._state.claims is None else self._state.claims.allocations
+        return {key: allocations[key] for key in self.claims.get(pod, ()) if key in allocations}
 
     def _partners(self, pod: int, others: Ints, gains: Ints | None = None) -> list[int]:
         """Return a few of the other pods with which resources allow a swap, by the gain of their node."""
-        cluster, state, here = self._cluster, self._state, self._node(pod)
+        cluster, state, current = self._cluster, self._state, self._node(pod)
         free = np.maximum(cluster.allocatable - state.requested, 0)
         others = others[self._class[others] != self._class[pod]]
         for r, usage in enumerate(cluster.usage.T):
-            more = usage[others] - usage[pod]
-            others = others[(more <= free[r, here]) & (-more <= free[r, state.node_of[others]])]
+            growth = usage[others] - usage[pod]
+            others = others[(growth <= free[r, current]) & (-growth <= free[r, state.node_of[others]])]
         if gains is not None:
             others = others[np.lexsort((self._soft[others], -gains[state.node_of[others]]))]
         return list(others[:_SWAP_PARTNERS].tolist())
@@ -252,25 +252,25 @@ class _Relocation:
         before = {pod: (self._node(pod), self._devices(pod)) for pod in edit}
         for pod in edit:
             state.take_back(pod)
-        done = []
+        applied = []
         for pod, node in edit.items():
             if not fits(cluster, state, pod, node) or not self._allowed(pod, before[pod][0])[node]:
                 break
             apply_moves(cluster, state, [Bind(pod, node)])
-            done.append(pod)
+            applied.append(pod)
         ranks = sum(
             first_available_ranks(cluster, self._devices(pod)) - first_available_ranks(cluster, devices)
             for pod, (_, devices) in before.items()
             if devices
         )
         if (
-            len(done) == len(edit)
+            len(applied) == len(edit)
             and ranks <= 0
             and all(self._has_preemptors(node) for node, _ in before.values())
         ):
             self.edits.append(edit)
             return True
-        for pod in reversed(done):
+        for pod in reversed(applied):
             state.take_back(pod)
         for pod, (node, devices) in before.items():
             state.place(pod, node, devices)

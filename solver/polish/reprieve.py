@@ -20,8 +20,8 @@ from ...framework.state.state import NO_ALLOCATIONS, State
 from ..deadline import NEVER
 from ..ordering.assignment import Assignment
 from ..ordering.sequencer import Sequencer
-from ..plans.apply import apply_moves, refused_devices
-from .candidate import refused
+from ..plans.apply import apply_moves, device_rejection
+from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -48,7 +48,7 @@ def drop_needless_waits(plan: Candidate) -> None:
 
 
 def _reprieve(plan: Candidate, *, terminating: bool) -> None:
-    trial = _Trial(plan)
+    trial = _Reprieves(plan)
     needed: set[Unit] = set()
     while units := [unit for unit in _units(plan, terminating=terminating) if unit not in needed]:
         check = _NodeCheck(plan.cluster, plan.outcome)
@@ -58,9 +58,9 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
             units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
-        left = refused(units, trial.without)
+        rejected = apply_by_bisection(units, trial.without)
         # A pod that stays can raise a spread minimum, so earlier refusals no longer hold.
-        needed = needed.union(left) if len(left) == len(units) else set()
+        needed = needed.union(rejected) if len(rejected) == len(units) else set()
 
 
 def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
@@ -72,7 +72,7 @@ def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
     return list(dict.fromkeys(g.unit if (g := unit_group(plan.cluster, v)) else (v,) for v in victims))
 
 
-class _Trial:
+class _Reprieves:
     """Tries a plan without some of its evictions."""
 
     def __init__(self, plan: Candidate) -> None:
@@ -85,15 +85,17 @@ class _Trial:
     def without(self, units: Sequence[Unit]) -> bool:
         """Let these victims stay if the plan remains admissible, with the same devices or with others."""
         plan, outcome = self._plan, self._plan.outcome
-        staying = {v for unit in units for v in unit}
-        moves = [m for m in outcome.moves if isinstance(m, Deallocate) or m.pod not in staying]
+        reprieved = {v for unit in units for v in unit}
+        moves = [m for m in outcome.moves if isinstance(m, Deallocate) or m.pod not in reprieved]
         if any(plan.revise(moves, chosen) for chosen in _device_choices(outcome)):
             return True
         if len(units) > 1 or len(outcome.moves) > _FEW_STEPS:
             return False
         claims = tuple(move.claim for move in moves if isinstance(move, Deallocate))
-        rest = Assignment(outcome.placed, frozenset(outcome.victims) - staying, outcome.allocations, claims)
-        order = self._sequencer.order(rest, NEVER).moves
+        assignment = Assignment(
+            outcome.placed, frozenset(outcome.victims) - reprieved, outcome.allocations, claims
+        )
+        order = self._sequencer.order(assignment, NEVER).moves
         return order is not None and plan.revise(order, outcome.allocations)
 
 
@@ -126,8 +128,8 @@ class _NodeCheck:
         nodes = {pods[v].initial_node for v in unit}
         before = {node: self._rejected(node, self._outcome.allocations) for node in nodes}
         for v in unit:
-            held = () if state.claims is None else state.claims.allocations
-            lost = {key: devices for key, devices in self._devices.get(v, {}).items() if key not in held}
+            allocated = () if state.claims is None else state.claims.allocations
+            lost = {key: devices for key, devices in self._devices.get(v, {}).items() if key not in allocated}
             state.place(v, pods[v].initial_node, lost)
         choices = _device_choices(self._outcome)
         if any(all(self._rejected(node, chosen) <= before[node] for node in nodes) for chosen in choices):
@@ -140,9 +142,11 @@ class _NodeCheck:
         """Whether the victim's node has the resources for it and for the new pods."""
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
-        wanted = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
-        totals = map(sum, zip(*filter(None, wanted), strict=True))
-        return all(total <= max(left, 0) for total, left in zip(totals, free.tolist(), strict=False))
+        demands = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
+        totals = map(sum, zip(*filter(None, demands), strict=True))
+        return all(
+            total <= max(available, 0) for total, available in zip(totals, free.tolist(), strict=False)
+        )
 
     def _rejected(self, node: int, chosen: Mapping[str, Allocation]) -> set[int]:
         """Bind the node's new pods, and undo it. Spread depends on other nodes and is left to the replay."""
@@ -150,7 +154,7 @@ class _NodeCheck:
         bound, rejected = [], set()
         for pod in self._new.get(node, ()):
             status = framework_for(cluster, pod).filter_node(state, pod, node)
-            if status.ok and not (chosen and refused_devices(cluster, state, pod, node, chosen)):
+            if status.ok and not (chosen and device_rejection(cluster, state, pod, node, chosen)):
                 apply_moves(cluster, state, [Bind(pod, node)], chosen)
             elif status.plugin == names.POD_TOPOLOGY_SPREAD:
                 state.place(pod, node)

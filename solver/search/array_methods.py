@@ -45,7 +45,7 @@ class LocalSearchMethod(Method):
         """Whether it has yet to start."""
         return not self._constructed
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
         return self.state.sweep_seconds
 
@@ -119,6 +119,6 @@ class RelaxedRound(RelaxedProblem):
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """See `RelaxedProblem`. A gain in the lower tiers alone is not credited."""
-        local, rival = self._local, self.costs(tier)
-        if local.adopt(hint, rival, deadline) and local.best is not None:
-            self.state.credit_plan(local.best.costs[: tier + 1] < rival)
+        local, alternative = self._local, self.costs(tier)
+        if local.adopt(hint, alternative, deadline) and local.best is not None:
+            self.state.credit_plan(local.best.costs[: tier + 1] < alternative)

@@ -20,7 +20,7 @@ from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
 from ..ordering.decoding import complete, salvage
 from ..plans.apply import new_allocations
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def array_model(problem: Problem) -> ArrayModel | None:
         cluster = problem.cluster
         if cluster.asked or not (problem.fits_in_64_bits and problem.classes and cluster.n_nodes):
             return None
-        names = list(valuate(cluster, Outcome(), end=problem.state).by_name())
+        names = list(evaluate_outcome(cluster, Outcome(), end=problem.state).by_name())
         model = build_model(problem, build_costs(problem, names))
         return (
             model if max(model.capacity.max(initial=0), model.demand.max(initial=0)) < _MAX_AMOUNT else None
@@ -106,7 +106,7 @@ class ArraySearch:
         self._state = state
         self.local: LocalSearch | None = None
         self.relaxation: NodeRelaxation | None = None
-        self.lacks_kernel = False
+        self.kernel_missing = False
         self._loaded: Outcome | None = None
         self._decoded: Solution | None = None
         self._decoding_per_step, self._decoded_at = _DECODING_PER_STEP, monotonic()
@@ -133,7 +133,7 @@ class ArraySearch:
         state = self._state
         if self.local is None:
             in_time = state.deadline.remaining >= _LOADING_SECONDS
-            self.lacks_kernel = in_time and load_kernel(search_kernel, state.deadline) is None
+            self.kernel_missing = in_time and load_kernel(search_kernel, state.deadline) is None
             if local := new_local_search(state.problem, state.options, state.deadline):
                 self._attach(local)
         if self.local is not None:
@@ -224,7 +224,7 @@ class ArraySearch:
             return
         attempt = decode(local.model, solution.assignment, local.pinned, state.incumbent.best)
         outcome, self._decoded = attempt.outcome(), solution
-        valid = outcome is not None and (value := state.evaluate(outcome, attempt.end)).guarded
+        valid = outcome is not None and (value := state.evaluate(outcome, attempt.end)).within_limits
         if outcome is not None and valid:
             state.incumbent.offer(outcome, value)  # decoding was its replay
             self._loaded = outcome if state.incumbent.best is outcome else self._loaded
@@ -232,7 +232,7 @@ class ArraySearch:
         if not valid or local.pinned[: local.model.n_pending].any():
             chosen = new_allocations(state.problem.state, attempt.end)
             kept = attempt.moves if valid else salvage(state.problem, attempt.moves, chosen)
-            state.offer(*complete(state.problem, kept, chosen, until=self._end))
+            state.offer(*complete(state.problem, kept, chosen, deadline=self._end))
         if not valid:
             self._pin({move.pod for move in attempt.rejected})
         self._decoded_at = monotonic()

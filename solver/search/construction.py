@@ -36,51 +36,51 @@ class Construction(Method):
 
     name = "construction"
 
-    def __init__(self, state: SearchState, wanted: Callable[[], bool]) -> None:
+    def __init__(self, state: SearchState, is_needed: Callable[[], bool]) -> None:
         super().__init__(state)
-        self._wanted, self._done = wanted, False
+        self._is_needed, self._done = is_needed, False
 
     def applies(self, tier: int) -> bool:
         """Whether it has yet to run."""
-        return not self._done and self._wanted()
+        return not self._done and self._is_needed()
 
     def is_urgent(self, tier: int) -> bool:
         """It costs about as much as greedy."""
         return True
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return as much time as a turn may have."""
         return self.state.deadline.remaining
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Offer both plans."""
         state, self._done = self.state, True
-        state.offer(*complete(state.problem, (), until=deadline))
+        state.offer(*complete(state.problem, (), deadline=deadline))
         if not all(state.closed(tiers.scheduled(level)) for level in state.problem.levels):
             state.offer(*smallest_first(state.problem, deadline))
         return False
 
 
-def repair(problem: Problem, outcome: Outcome, until: Deadline | None = None) -> Outcome | None:
+def repair(problem: Problem, outcome: Outcome, deadline: Deadline | None = None) -> Outcome | None:
     """Return an outcome in canonical form, repairing it if it is inadmissible; None if that fails."""
     if not outcome.admissible:
-        return admissible_part(problem, outcome, until)
+        return admissible_part(problem, outcome, deadline)
     return derive_nominations(problem.cluster, problem.state, outcome.moves, outcome.allocations)
 
 
-def admissible_part(problem: Problem, outcome: Outcome, until: Deadline | None = None) -> Outcome | None:
+def admissible_part(problem: Problem, outcome: Outcome, deadline: Deadline | None = None) -> Outcome | None:
     """Return an outcome's admissible part plus any pods that still fit; None if there is none.
 
     Pods that were bound and evicted, evictions without a preemptor, and pods that no longer fit are left out.
     """
     undone = bound_nodes(outcome.moves).keys() & pods_leaving(outcome.moves)
     moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod not in undone]
-    kept = salvage(problem, moves, outcome.allocations)
-    found = complete(problem, kept, outcome.allocations, until=until).outcome
-    return None if any(True for _ in inadmissible(problem.cluster, found.moves)) else found
+    retained = salvage(problem, moves, outcome.allocations)
+    completed = complete(problem, retained, outcome.allocations, deadline=deadline).outcome
+    return None if any(True for _ in inadmissible(problem.cluster, completed.moves)) else completed
 
 
-def smallest_first(problem: Problem, until: Deadline) -> Completed:
+def smallest_first(problem: Problem, deadline: Deadline) -> Completed:
     """Bind the smallest pods of each priority first, each by best fit on the scarce resources.
 
     Size weights each resource by its scarcity. No pod is evicted.
@@ -90,17 +90,17 @@ def smallest_first(problem: Problem, until: Deadline) -> Completed:
     order = [i for c in sorted(problem.classes, key=lambda c: (-c.priority, size[c.index])) for i in c.pods]
 
     def choose(state: State, _: int, nodes: Ints) -> int:
-        left = problem.cluster.allocatable[:, nodes] - state.requested[:, nodes]
-        return int(nodes[np.argmin(weights @ left)])
+        free = problem.cluster.allocatable[:, nodes] - state.requested[:, nodes]
+        return int(nodes[np.argmin(weights @ free)])
 
-    return complete(problem, (), order=order, choose=choose, until=until)
+    return complete(problem, (), order=order, choose=choose, deadline=deadline)
 
 
 def _weights(problem: Problem) -> np.ndarray:
     """Weight of one unit of each resource."""
     free = np.maximum(problem.free_now, 0).sum(axis=1).astype(float)
-    asked = np.zeros(len(free))
+    demand = np.zeros(len(free))
     for cls in problem.classes:
-        asked += cls.request.astype(float) * cls.size
+        demand += cls.request.astype(float) * cls.size
     free[free <= 0] = np.inf
-    return np.asarray((asked / free) ** _SCARCITY / free)
+    return np.asarray((demand / free) ** _SCARCITY / free)

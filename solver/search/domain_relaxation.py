@@ -46,7 +46,7 @@ _DOMAIN_SECONDS = 2.0  # for placing the pods of one domain
 _MIN_SECONDS = 0.1
 
 
-class _Choices:
+class _MasterWithCuts:
     """A master problem with its no-good cuts: proven ones, and those from unfinished searches."""
 
     def __init__(self, make: Callable[[], DomainMaster]) -> None:
@@ -76,52 +76,52 @@ class DomainRelaxation:
     options: SolveOptions
 
     def __post_init__(self) -> None:
-        self._masters = [_Choices(make) for make in domain_masters(self.problem)]
+        self._masters = [_MasterWithCuts(make) for make in domain_masters(self.problem)]
         # A domain alone was too small without evictions. If there are no victims and no filters that depend
         # on other pods, that is true in every plan.
-        self._for_good = not self.problem.victims and not relations_of(self.problem).components
+        self._cuts_are_valid = not self.problem.victims and not relations_of(self.problem).components
 
     @property
     def applies(self) -> bool:
         """Whether some pending groups have a domain to choose."""
         return bool(self._masters)
 
-    def bounds(self, values: Mapping[str, int], until: Deadline) -> dict[str, int]:
+    def bounds(self, values: Mapping[str, int], deadline: Deadline) -> dict[str, int]:
         """Bound the tiers `scheduled` from the highest priority down, the tiers above keeping their values.
 
         Stops at the first tier whose bound the plan does not attain: bounds below depend on its value.
         """
-        found: dict[str, int] = {}
+        bounds: dict[str, int] = {}
         if not self._masters:
-            return found
+            return bounds
         models: list[tuple[DomainMaster, cp_model.CpModel]] = []
         for level in self.problem.levels:
             name = tiers.scheduled(level)
-            every = sum(cls.size for cls in self.problem.classes if cls.priority == level)
-            if values[name] == every and level == self.problem.levels[-1]:
-                found[name] = every
+            total = sum(cls.size for cls in self.problem.classes if cls.priority == level)
+            if values[name] == total and level == self.problem.levels[-1]:
+                bounds[name] = total
                 break
             if not models:
-                models = [(each.master, each.model(proven=self._for_good)) for each in self._masters]
-            bound = self._bound(models, level, every, until)
+                models = [(each.master, each.model(proven=self._cuts_are_valid)) for each in self._masters]
+            bound = self._bound(models, level, total, deadline)
             if bound is None:
-                return found
-            found[name] = bound
-            if values[name] < found[name]:
+                return bounds
+            bounds[name] = bound
+            if values[name] < bounds[name]:
                 break
             for master, model in models:
                 terms = master.grouped.get(level)
                 if terms is not None:
                     model.add(terms.expression() >= values[name] - master.single.get(level, 0))
-        return found
+        return bounds
 
     def _bound(
-        self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, until: Deadline
+        self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, deadline: Deadline
     ) -> int | None:
         """Bound a priority's placed pods over all models; None if time ran out for one of them."""
         bound = -1
         for master, model in models:
-            best = self._best(master, model, level, until)
+            best = self._best(master, model, level, deadline)
             if best is None:
                 return None
             bound = max(bound, best + master.single.get(level, 0))
@@ -129,24 +129,26 @@ class DomainRelaxation:
                 break
         return bound
 
-    def _best(self, master: DomainMaster, model: cp_model.CpModel, level: int, until: Deadline) -> int | None:
+    def _best(
+        self, master: DomainMaster, model: cp_model.CpModel, level: int, deadline: Deadline
+    ) -> int | None:
         terms = master.grouped.get(level)
         if terms is None:
             return 0
         model.maximize(terms.expression())
-        result, _ = self._search(model, until)
+        result, _ = self._search(model, deadline)
         if result.infeasible:
             return -1
         return result.bound
 
-    def plan(self, until: Deadline) -> Assignment | None:
+    def plan(self, deadline: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
         best: Assignment | None = None
         for number, choices in enumerate(self._masters):
             share = 1.0 if number + 1 == len(self._masters) else _ALTERNATIVE_SHARE
-            found = self._plan(choices, until.fraction(share))
-            if found is not None and (best is None or self._better(found, best)):
-                best = found
+            assignment = self._plan(choices, deadline.fraction(share))
+            if assignment is not None and (best is None or self._better(assignment, best)):
+                best = assignment
             if best is not None and len(best.placed) == len(self.problem.cluster.pending):
                 break
         return best
@@ -158,32 +160,32 @@ class DomainRelaxation:
 
         return placed(one) > placed(other)
 
-    def _plan(self, choices: _Choices, until: Deadline) -> Assignment | None:
+    def _plan(self, choices: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
         placed: Assignment | None = None
         for _ in range(_CUT_ROUNDS):
-            chosen = self._choose(choices, until.fraction(0.8))
-            if chosen is None or until.expired:
+            chosen = self._choose(choices, deadline.fraction(0.8))
+            if chosen is None or deadline.expired:
                 return placed
-            found, complete = self._expand(choices, chosen, until)
-            if placed is None or self._better(found, placed):
-                placed = found
+            assignment, complete = self._expand(choices, chosen, deadline)
+            if placed is None or self._better(assignment, placed):
+                placed = assignment
             if complete:
                 return placed
             choices.master.refine()
         return placed
 
-    def _choose(self, choices: _Choices, until: Deadline) -> list[tuple[int, int]] | None:
+    def _choose(self, choices: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a model by domains tier by tier; return the (group, domain) pairs chosen."""
         master, model = choices.master, choices.model()
-        solver = self._solver(model, until)
+        solver = self._solver(model, deadline)
         for level in self.problem.levels:
             terms = master.grouped.get(level)
             if terms is None:
                 continue
             model.maximize(terms.expression())
-            end = until.fraction(1 if level == min(master.grouped) else 0.6)
+            end = deadline.fraction(1 if level == min(master.grouped) else 0.6)
             result, solver = self._search(model, end, enough=end.fraction(0.1))
-            if not result.found:
+            if not result.has_solution:
                 return None
             if not result.optimal:
                 solver = self._improve(master, model, solver, result.bound or 0, end)
@@ -196,17 +198,17 @@ class DomainRelaxation:
         model: cp_model.CpModel,
         best: cp_model.CpSolver,
         bound: int,
-        until: Deadline,
+        deadline: Deadline,
     ) -> cp_model.CpSolver:
         """Solve again and again for the domains around a few nodes, with all other counts fixed."""
         random, counts, size = Random(self.options.seed), list(master.counts.values()), 2.0
         domains = np.array([count.nodes for count in counts])
         nodes = np.flatnonzero(domains.any(axis=0)).tolist()
         proper = domains[domains.sum(axis=1) < len(nodes)]
-        while not until.expired and best.objective_value < bound:
+        while not deadline.expired and best.objective_value < bound:
             freed = proper[proper[:, random.choices(nodes, k=round(size))].any(axis=1)].any(axis=0)
             fixed = np.flatnonzero(~domains[:, freed].any(axis=1)) if freed.any() else ()
-            part, solver = model.clone(), self._solver(model, min(until, Deadline.after(_STEP)))
+            part, solver = model.clone(), self._solver(model, min(deadline, Deadline.after(_STEP)))
             for k in fixed:
                 part.add(counts[k].variable == best.value(counts[k].variable))
             solver.parameters.num_workers, solver.parameters.random_seed = 1, random.getrandbits(30)
@@ -219,7 +221,7 @@ class DomainRelaxation:
         return best
 
     def _expand(
-        self, choices: _Choices, chosen: list[tuple[int, int]], until: Deadline
+        self, choices: _MasterWithCuts, chosen: list[tuple[int, int]], deadline: Deadline
     ) -> tuple[Assignment, bool]:
         """Place the chosen pods, separately for each set of overlapping domains; also return if all fit.
 
@@ -234,18 +236,18 @@ class DomainRelaxation:
             model = RoundModel(part, self.options)
             self._start_all(model, pairs)
             names = [tiers.scheduled(level) for level in part.levels]
-            left = max(_MIN_SECONDS, until.remaining)
-            result = model.search(names, min(_DOMAIN_SECONDS, left), lambda value, bound: None)
+            seconds = max(_MIN_SECONDS, deadline.remaining)
+            result = model.search(names, min(_DOMAIN_SECONDS, seconds), lambda value, bound: None)
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:
                 (choices.refuted if result.infeasible else choices.undecided).append(pairs)
                 complete = False
                 continue
-            found = assign(part, result.solution)
-            placed.update(found.placed)
-            allocations.update(found.allocations)
-            deallocated.update(found.deallocated)
+            assignment = assign(part, result.solution)
+            placed.update(assignment.placed)
+            allocations.update(assignment.allocations)
+            deallocated.update(assignment.deallocated)
         while broken := broken_groups(self.problem.cluster, placed, ()):
             complete = False
             for i in (i for group in broken for i in group.members):
@@ -263,13 +265,13 @@ class DomainRelaxation:
 
     def _part(self, master: DomainMaster, pairs: list[tuple[int, int]]) -> Problem:
         """Return the problem of some groups, each on the nodes of its domain, without evictions."""
-        every = groups(self.problem.cluster)
-        mine = [
+        all_groups = groups(self.problem.cluster)
+        members = [
             (cls, master.nodes(g, domain))
             for g, domain in pairs
-            for cls in classes_of(self.problem, every[g])
+            for cls in classes_of(self.problem, all_groups[g])
         ]
-        classes = tuple(self._narrowed(k, cls, nodes) for k, (cls, nodes) in enumerate(mine))
+        classes = tuple(self._narrowed(k, cls, nodes) for k, (cls, nodes) in enumerate(members))
         levels = tuple(sorted({c.priority for c in classes}, reverse=True))
         return replace(self.problem, classes=classes, victims=(), victims_on={}, levels=levels)
 
@@ -279,28 +281,28 @@ class DomainRelaxation:
         )
 
     def _search(
-        self, model: cp_model.CpModel, until: Deadline, enough: Deadline = NEVER
+        self, model: cp_model.CpModel, deadline: Deadline, enough: Deadline = NEVER
     ) -> tuple[cpsat.Result, cp_model.CpSolver]:
         """Solve with restarts of doubling length; after `enough`, any solution ends them."""
         size = max(1.0, len(model.proto.variables) / _LARGE_MODEL)
         seconds, seed = size * _FIRST_TRY, self.options.seed
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
-            solver = self._solver(model, min(until, Deadline.after(seconds)))
+            solver = self._solver(model, min(deadline, Deadline.after(seconds)))
             solver.parameters.random_seed = seed
             result = cpsat.solve(solver, model, if_infeasible="proof")
             if result.optimal or result.infeasible:
                 return result, solver
             if best is None or _placing(result, solver) > _placing(*best):
                 best = result, solver
-            if until.expired or (best[0].found and enough.expired):
+            if deadline.expired or (best[0].has_solution and enough.expired):
                 return best
             seconds, seed = 2 * seconds, seed + 1
 
-    def _solver(self, model: cp_model.CpModel, until: Deadline) -> cp_model.CpSolver:
+    def _solver(self, model: cp_model.CpModel, deadline: Deadline) -> cp_model.CpSolver:
         solver = cp_solver(seed=self.options.seed)
         parameters = solver.parameters
-        parameters.max_time_in_seconds = max(_MIN_SECONDS, until.remaining)
+        parameters.max_time_in_seconds = max(_MIN_SECONDS, deadline.remaining)
         parameters.num_workers = self.options.workers
         if self.options.workers > 1:
             parameters.num_workers = max(self.options.workers, _WORKERS)
@@ -315,19 +317,19 @@ class DomainRelaxation:
 
 def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
     """Return the number of pods that a search places, or -1 if it found no solution."""
-    return solver.objective_value if result.found else -1.0
+    return solver.objective_value if result.has_solution else -1.0
 
 
 def _sharing(master: DomainMaster, chosen: list[tuple[int, int]]) -> list[list[tuple[int, int]]]:
     """Partition (group, domain) pairs into components whose domains share nodes."""
-    found: list[tuple[np.ndarray, list[tuple[int, int]]]] = []
+    components: list[tuple[np.ndarray, list[tuple[int, int]]]] = []
     for pair in chosen:
         nodes, pairs = master.nodes(*pair), [pair]
-        apart = []
-        for other, those in found:
+        disjoint = []
+        for other, other_pairs in components:
             if (other & nodes).any():
-                nodes, pairs = np.asarray(nodes | other), [*those, *pairs]
+                nodes, pairs = np.asarray(nodes | other), [*other_pairs, *pairs]
             else:
-                apart.append((other, those))
-        found = [*apart, (nodes, pairs)]
-    return [pairs for _, pairs in found]
+                disjoint.append((other, other_pairs))
+        components = [*disjoint, (nodes, pairs)]
+    return [pairs for _, pairs in components]

@@ -11,7 +11,7 @@ from ..backends.lp import new_interrupter
 from ..bounds.lp_relaxation import relaxed
 from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
-from ..model.round_model import Completion, together
+from ..model.round_model import Completion, combinable_tiers
 from ..ordering.decoding import counted
 from .scheduler import Method
 from .state import Decoded
@@ -50,7 +50,7 @@ class ModelMethod(Method):
         state = self.state
         return not (state.too_large or (state.decisions > state.params.huge_model and self._covered(tier)))
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return enough time to build the model."""
         return 0.25 + _SECONDS_PER_DECISION * self.state.decisions
 
@@ -62,15 +62,15 @@ class ModelMethod(Method):
         name, senses = state.names[tier], {t.name: t.sense for t in state.incumbent.valuation.tiers}
         state.add_bound(name, state.trivial_bound(name), ())
         ranges = {n: (value, None) if senses[n] == "max" else (None, value) for n, value in state.above(tier)}
-        model.hold(
+        model.set_ranges(
             {
                 **ranges,
                 name: (None, state.bound(name)) if senses[name] == "max" else (state.bound(name), None),
             }
         )
-        apart = state.large or model.variables > state.params.small_model
+        is_large = state.large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
-        return together(model.goals, state.names[tier:], apart=apart), min(
+        return combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large), min(
             deadline, state.deadline.reserving(reserve)
         )
 
@@ -90,7 +90,7 @@ class WholeModel(ModelMethod):
     def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
         super().__init__(state, covered)
         self.share = 0.5 if state.large else 2.0
-        self._tried: set[int] = set()
+        self._searched_tiers: set[int] = set()
 
     def applies(self, tier: int) -> bool:
         """Whether CP-SAT can hope to find anything."""
@@ -100,18 +100,20 @@ class WholeModel(ModelMethod):
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""
         state = self.state
-        return not state.large and tier not in self._tried and not any(state.gaps()[:tier])
+        return not state.large and tier not in self._searched_tiers and not any(state.gaps()[:tier])
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a share of the time if the model is small."""
         return (
-            4 * super().first_budget() if self.state.large else _FIRST_SHARE * self.state.options.time_limit
+            4 * super().first_budget(tier)
+            if self.state.large
+            else _FIRST_SHARE * self.state.options.time_limit
         )
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the tier, with as many of those below as fit in one objective."""
         state, workers = self.state, int(self.is_urgent(tier))
-        self._tried.add(tier)
+        self._searched_tiers.add(tier)
         (group, deadline), name = self._prepare(tier, deadline), state.names[tier]
         model, above = state.model, state.above(tier)
         goals = [each for each in group if each in model.goals]
@@ -183,7 +185,7 @@ class Neighbourhoods(ModelMethod):
                     solution = self._search.solution
                     decoded = state.decode(solution, names)
                     improved, decoded_at, decoding = False, monotonic(), monotonic() - now
-                    state.report_known(name)
+                    state.report_best(name)
                     if decoded is not Decoded.ATTAINED or state.value(name) != solution.goals[name]:
                         return True
                     if state.closed(name):
@@ -210,7 +212,7 @@ class LinearRelaxation(ModelMethod):
         self._prepare(tier, deadline)
         model = state.model
         rows = model.rows  # read first: what is left of the time counts from there
-        seconds = max(deadline.remaining, self.first_budget())
+        seconds = max(deadline.remaining, self.first_budget(tier))
         seconds = min(seconds, state.deadline.remaining - _LP_OVERRUN * model.reading_seconds)
         if seconds <= 0 or name not in model.goals:
             return False

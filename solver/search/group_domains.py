@@ -44,7 +44,7 @@ class GroupDomains(Method):
         )
         return self.share > 0 and tier == next(placements, None) and self._relaxation.applies
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a good share of the time: a turn does not continue the previous one."""
         return max(2.0, 0.3 * self.state.options.time_limit)
 

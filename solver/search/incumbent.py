@@ -47,7 +47,7 @@ class Incumbent:
         self._place = {tier.name: k for k, tier in enumerate(valuation.tiers)}
         self._bounds: list[list[_Bound]] = [[] for _ in valuation.tiers]
         # for each tier the known plan that is best in it, regardless of the tiers above
-        self._least = [(cost, best) for cost in valuation.costs]
+        self._best_by_tier = [(cost, best) for cost in valuation.costs]
         self._record: Record | None = None
 
     def follow(self, record: Record) -> None:
@@ -68,15 +68,15 @@ class Incumbent:
         BoundContradiction
             If the plan beats a recorded bound.
         """
-        if not valuation.guarded:
+        if not valuation.within_limits:
             return
         costs = valuation.costs
         for k, bounds in enumerate(self._bounds):
             for bound in bounds:
                 if costs[k] < bound.cost and bound.covers(costs):
                     raise self._contradiction(k, bound, costs[k], outcome)
-            if costs[k] < self._least[k][0]:
-                self._least[k] = costs[k], outcome
+            if costs[k] < self._best_by_tier[k][0]:
+                self._best_by_tier[k] = costs[k], outcome
         if costs < self.valuation.costs:
             self.best, self.valuation = outcome, valuation
             self._note(*self._place)
@@ -97,16 +97,16 @@ class Incumbent:
         """
         k = self._place[name]
         new = _Bound(self._signed(k, bound), given)
-        mine = self.valuation.costs
-        if mine[k] < new.cost and new.covers(mine):
-            raise self._contradiction(k, new, mine[k], self.best)
-        least, outcome = self._least[k]
-        if not given and least < new.cost:
-            raise self._contradiction(k, new, least, outcome)
+        costs = self.valuation.costs
+        if costs[k] < new.cost and new.covers(costs):
+            raise self._contradiction(k, new, costs[k], self.best)
+        min_cost, outcome = self._best_by_tier[k]
+        if not given and min_cost < new.cost:
+            raise self._contradiction(k, new, min_cost, outcome)
         if not any(old.cost >= new.cost and old.covers(given) for old in self._bounds[k]):
             # A new list, because the threads of local search read the old one.
-            kept = [old for old in self._bounds[k] if old.cost > new.cost or not new.covers(old.given)]
-            self._bounds[k] = [*kept, new]
+            undominated = [old for old in self._bounds[k] if old.cost > new.cost or not new.covers(old.given)]
+            self._bounds[k] = [*undominated, new]
             self._note(name)
 
     def bound(self, name: str, given: Sequence[int] | None = None) -> int | None:
@@ -136,8 +136,8 @@ class Incumbent:
 
     def contradiction(self, message: str, outcome: Outcome | None = None) -> BoundContradiction:
         """Return the error that a bound and a plan contradict each other, with all that is known."""
-        known = {"tiers": self.valuation.by_name(), "bounds": self.bounds()}
-        return BoundContradiction(message, {**known, **dump(self._cluster, outcome or self.best)})
+        details = {"tiers": self.valuation.by_name(), "bounds": self.bounds()}
+        return BoundContradiction(message, {**details, **dump(self._cluster, outcome or self.best)})
 
     def _contradiction(self, k: int, bound: _Bound, cost: int, outcome: Outcome) -> BoundContradiction:
         value, limit = self._signed(k, cost), self._signed(k, bound.cost)

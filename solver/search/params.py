@@ -15,7 +15,7 @@ class SearchParams:
 
     small_model: int = 1_200  # up to which CP-SAT goes first, with all tiers in one weighted sum
     huge_model: int = 60_000  # beyond which CP-SAT gets only the tiers that the array model lacks
-    most_modelled: int = 500_000  # beyond which a model takes gigabytes
+    max_model: int = 500_000  # beyond which a model takes gigabytes
     lns: LnsParams = LNS
 
 

@@ -31,7 +31,7 @@ class RelaxedMethod(Method):
         super().__init__(problem.state)
         self._problem, self.share = problem, share
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
         return self.state.sweep_seconds
 
@@ -84,9 +84,9 @@ class ColumnGeneration(RelaxedMethod):
             return True
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
-        more = relaxation.improve(given, cost, problem.assignment(tier), deadline)
+        can_improve = relaxation.improve(given, cost, problem.assignment(tier), deadline)
         problem.add_bound(tier, bound := relaxation.bound(given))
-        return more and bound < cost
+        return can_improve and bound < cost
 
 
 class _PlanMethod(RelaxedMethod):
@@ -130,7 +130,7 @@ class _IntegerMethod(RelaxedMethod):
         """Whether the tier has an integer form."""
         return self._problem.has_integer_form(tier)
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return the time for a few calls of CP-SAT."""
         return _INTEGER_BUDGET
 
@@ -139,17 +139,10 @@ class IntegerProgram(_IntegerMethod):
     """Branch and cut on the whole integer form. It matters most if pods come in gangs."""
 
     name = "integer program"
-    _variables = 0
 
-    def applies(self, tier: int) -> bool:
-        """Also note the size of the form, for `first_budget`."""
-        if applies := super().applies(tier):
-            self._variables = self._relaxation(tier).integer.size
-        return applies
-
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""
-        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._variables
+        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._relaxation(tier).integer.size
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
@@ -175,9 +168,9 @@ class RackBlocks(_IntegerMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Raise the tier's bound, and leave cuts for the integer program."""
         *given, cost = self._problem.costs(tier)
-        bound, more = self._relaxation(tier).integer.price_racks(given, cost, self._solver, deadline)
+        bound, can_improve = self._relaxation(tier).integer.price_racks(given, cost, self._solver, deadline)
         self._problem.add_bound(tier, bound)
-        return more
+        return can_improve
 
 
 class RackNeighbourhoods(_IntegerMethod, _PlanMethod):

@@ -50,7 +50,7 @@ class Method(ABC):
         """Whether its next turn on a tier goes first, because it is cheap or often ends the search."""
         return False
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return the seconds of its first turn on a tier."""
         return 0.25
 
@@ -75,7 +75,7 @@ def schedule(
                 if method not in failed and account.finished != costs[: tier + 1]:
                     with _guarded(method, failed):
                         if method.applies(tier):
-                            budget = method.first_budget()
+                            budget = method.first_budget(tier)
                             urgent = method.is_urgent(tier)
                             debt = 0 if urgent else account.debt(budget, method.share * weight)
                             turns.append((debt, rank, tier, budget))
@@ -92,7 +92,7 @@ def schedule(
             if not _run(method, tier, Deadline.after(seconds)):
                 account.finished = state.update()[: tier + 1]
         account.record(monotonic() - start, gained=state.tally(method.name).gains > gains)
-        state.report_known(state.names[tier])
+        state.report_best(state.names[tier])
 
 
 @contextmanager

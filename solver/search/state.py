@@ -22,7 +22,7 @@ from ..model.round_model import RoundModel
 from ..options import Progress
 from ..ordering.decoding import assign, complete, ordered, salvage
 from ..ordering.sequencer import Sequencer
-from ..plans.objective import valuate
+from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
 from ..plans.replay import follow, inadmissible
 from ..plans.trivial_bounds import trivial_bound
@@ -113,7 +113,7 @@ class SearchState:
     params: SearchParams
     progress: ProgressCallback | None
     start: float
-    watch: ProgressListener = unwatched
+    listener: ProgressListener = unwatched
     interrupted: bool = False
     candidates: Candidates | None = None
     deadline: Deadline = field(init=False)
@@ -127,7 +127,7 @@ class SearchState:
 
     def __post_init__(self) -> None:
         self.deadline = Deadline(self.start + self.options.time_limit)
-        self.watch = self.deadline.enforcing(self.watch)
+        self.listener = self.deadline.enforcing(self.listener)
         self.decisions = decisions(self.problem)
         nothing = Outcome()
         self.incumbent = Incumbent(self.problem.cluster, nothing, self.evaluate(nothing, self.problem.state))
@@ -144,7 +144,7 @@ class SearchState:
     def model(self) -> RoundModel:
         """The model node by node, built on first use."""
         if self._model is None:
-            self._model = RoundModel(self.problem, self.options, self.watch)
+            self._model = RoundModel(self.problem, self.options, self.listener)
         return self._model
 
     @property
@@ -160,7 +160,7 @@ class SearchState:
     @property
     def too_large(self) -> bool:
         """Whether the model would cost more time and memory than it can repay."""
-        return self.decisions > self.params.most_modelled
+        return self.decisions > self.params.max_model
 
     @property
     def sweep_seconds(self) -> float:
@@ -215,8 +215,8 @@ class SearchState:
 
     def trivial_bound(self, name: str) -> int:
         """Return a tier's unconditional bound: all placeable pods, or zero cost."""
-        if name in self._most_scheduled:
-            return self._most_scheduled[name]
+        if name in self._max_scheduled:
+            return self._max_scheduled[name]
         if name not in PREFERENCES:
             return 0
         if self._model is None:
@@ -225,25 +225,25 @@ class SearchState:
         return goal.high if goal.sense == "max" else goal.low
 
     @cached_property
-    def _most_scheduled(self) -> dict[str, int]:
-        most = {tiers.scheduled(level): 0 for level in self.problem.levels}
+    def _max_scheduled(self) -> dict[str, int]:
+        maxima = {tiers.scheduled(level): 0 for level in self.problem.levels}
         asked = self.problem.cluster.asked
         if asked:
-            most[tiers.ASKED] = 0
+            maxima[tiers.ASKED] = 0
         kept = self.problem.cluster.kept
         if kept:
-            most[tiers.KEPT] = 0
+            maxima[tiers.KEPT] = 0
         for cls in self.problem.classes:
             placed = cls.placeable
-            most[tiers.scheduled(cls.priority)] += placed
+            maxima[tiers.scheduled(cls.priority)] += placed
             if cls.pod in asked:
-                most[tiers.ASKED] = max(most[tiers.ASKED], min(placed, 1))
+                maxima[tiers.ASKED] = max(maxima[tiers.ASKED], min(placed, 1))
             if cls.pod in kept:
-                most[tiers.KEPT] += placed
+                maxima[tiers.KEPT] += placed
         if self.problem.cluster.snapshot.weight_by:
             placeable = [i for cls in self.problem.classes for i in cls.pods[: int(cls.limit.sum())]]
-            most |= placed_weight(self.problem.cluster, placeable)
-        return most
+            maxima |= placed_weight(self.problem.cluster, placeable)
+        return maxima
 
     def closed(self, name: str) -> bool:
         """Whether the best plan attains the bound of a tier."""
@@ -253,12 +253,12 @@ class SearchState:
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of an outcome; `end` is the final state of its moves, if already known."""
-        return valuate(self.problem.cluster, outcome, self.options.prefer, end=end)
+        return evaluate_outcome(self.problem.cluster, outcome, self.options.prefer, end=end)
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Evaluate an admissible outcome; if it is the best so far, replay and keep it."""
         value = self.evaluate(outcome, end)
-        if value.guarded and value.costs < self.incumbent.valuation.costs:
+        if value.within_limits and value.costs < self.incumbent.valuation.costs:
             self.validate(outcome)
             self._current.plans += 1
         self.incumbent.offer(outcome, value)
@@ -271,9 +271,9 @@ class SearchState:
     def validate(self, outcome: Outcome) -> None:
         """Raise an internal error unless an outcome passes its replay."""
         cluster = self.problem.cluster
-        fault = follow(cluster, outcome.moves, outcome.allocations).fault
-        if fault := fault or next(inadmissible(cluster, outcome.moves), ""):
-            raise InternalError(f"a candidate plan fails its replay: {fault}", dump(cluster, outcome))
+        error = follow(cluster, outcome.moves, outcome.allocations).error
+        if error := error or next(inadmissible(cluster, outcome.moves), ""):
+            raise InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome))
 
     def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]]) -> None:
         """Record a bound for the plans that are no worse than some values of the first tiers."""
@@ -282,11 +282,11 @@ class SearchState:
             self._current.bounds += 1
             self.incumbent.add_bound(name, bound, given)
 
-    def put_in_order(self, assignment: Assignment, until: Deadline) -> None:
+    def put_in_order(self, assignment: Assignment, deadline: Deadline) -> None:
         """Order an assignment, and offer its admissible part."""
-        found = ordered(self.problem, self.sequencer, assignment, until)
-        if not any(True for _ in inadmissible(self.problem.cluster, found.outcome.moves)):
-            self.offer(*found)
+        completed = ordered(self.problem, self.sequencer, assignment, deadline)
+        if not any(True for _ in inadmissible(self.problem.cluster, completed.outcome.moves)):
+            self.offer(*completed)
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
@@ -294,17 +294,17 @@ class SearchState:
         chosen = assignment.allocations
         result = self.sequencer.order(assignment, self.deadline)
         if result.moves is None:
-            kept = salvage(self.problem, result.partial, chosen)
-            self.offer(*complete(self.problem, kept, chosen, until=self.deadline))
+            retained = salvage(self.problem, result.partial, chosen)
+            self.offer(*complete(self.problem, retained, chosen, deadline=self.deadline))
             if result.conflict is None:
                 return Decoded.FELL_SHORT
             self.model.add_nogood(result.conflict, result.relaxing, solution)
             return Decoded.EXCLUDED
-        value = self.offer(*complete(self.problem, result.moves, chosen, until=self.deadline))
+        value = self.offer(*complete(self.problem, result.moves, chosen, deadline=self.deadline))
         costs = {t.name: t.cost for t in value.tiers}
-        asked = [n for n in names if n in solution.goals]
-        promised = [self.incumbent.cost(n, solution.goals[n]) for n in asked]
-        attained = value.guarded and [costs[n] for n in asked] <= promised
+        modelled = [n for n in names if n in solution.goals]
+        expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
+        attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 
     # -- reporting --
@@ -338,6 +338,6 @@ class SearchState:
             sense = next(t.sense for t in self.incumbent.valuation.tiers if t.name == tier)
             self.progress(Progress(tier, sense, incumbent, bound, peek() - self.start))
 
-    def report_known(self, tier: str) -> None:
+    def report_best(self, tier: str) -> None:
         """Report the best plan's value of a tier, and its bound, to the caller."""
         self.report(tier, self.value(tier), self.bound(tier))

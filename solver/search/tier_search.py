@@ -42,7 +42,7 @@ NOT_COMPILED: Final = (
 
 
 @dataclass
-class Search:
+class RoundSearch:
     """The search for the best admissible outcome of one problem. `local` may have started early."""
 
     problem: Problem
@@ -50,12 +50,12 @@ class Search:
     progress: ProgressCallback | None = None
     start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
-    watch: ProgressListener = unwatched
+    listener: ProgressListener = unwatched
     local: LocalSearch | None = None
 
     def __post_init__(self) -> None:
         self.state = SearchState(
-            self.problem, self.options, self.params, self.progress, self.start, self.watch
+            self.problem, self.options, self.params, self.progress, self.start, self.listener
         )
         self._record = Record(self.start)
         self._arrays = ArraySearch(self.state, self.local)
@@ -148,13 +148,13 @@ class Search:
     def _consider(self, outcome: Outcome) -> None:
         """Offer a candidate, or the part of it that can be repaired."""
         state = self.state
-        if (kept := repair(self.problem, outcome, state.deadline)) is None:
+        if (repaired := repair(self.problem, outcome, state.deadline)) is None:
             return
         # The final replay checks it. With a head start, a replay takes seconds and a better plan is near.
         if state.deadline.expired or self.local is not None:
-            state.incumbent.offer(kept, state.evaluate(kept))
+            state.incumbent.offer(repaired, state.evaluate(repaired))
         else:
-            state.offer(kept)
+            state.offer(repaired)
 
     def _share_cores(self, method: Method) -> None:
         """Give local search the cores that a method leaves idle."""
@@ -178,7 +178,7 @@ class Search:
             tally = state.tally(self._local.name)
             tally.seconds, tally.turns = tally.seconds + local.background_seconds, max(tally.turns, 1)
             tally.plans = local.improvements
-        elif state.large and any(state.gaps()) and (self._arrays.lacks_kernel or is_compiling()):
+        elif state.large and any(state.gaps()) and (self._arrays.kernel_missing or is_compiling()):
             report([NOT_COMPILED])
         for name in state.names:
-            state.report_known(name)
+            state.report_best(name)

@@ -9,7 +9,7 @@ from support.generators.rounds import tiny
 from kubestow.framework.build import build_cluster
 from kubestow.framework.planning.measures.preferences import PREFERENCE_VALUES
 from kubestow.models.tiers import FREE_NODES, MOVED_MEMORY, MOVES, PRICE, sense_of
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 
 
@@ -17,7 +17,7 @@ from kubestow.solver.plans.outcome import Outcome
 @pytest.mark.parametrize("prefer", PREFERENCE_VALUES)
 def test_tiers_of_rounds_have_the_sense_of_their_values(make, prefer):
     for seed in range(5):
-        found = valuate(build_cluster(make(seed)), Outcome(), prefer).tiers
+        found = evaluate_outcome(build_cluster(make(seed)), Outcome(), prefer).tiers
         assert {tier.name: sense_of(tier.name) for tier in found} == {t.name: t.sense for t in found}
 
 

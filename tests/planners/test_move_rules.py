@@ -178,7 +178,7 @@ def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch)
     problem = problem_of(*replicas("ab", cpu="3"))
     state = MoveSearch(problem, SolveOptions()).state
     with collected() as notes:
-        assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).guarded
+        assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).within_limits
     assert "internal error: RuntimeError: a candidate plan failed its replay" in notes[0]
     assert not state.incumbent.best.moves
 

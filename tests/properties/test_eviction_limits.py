@@ -20,7 +20,7 @@ from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.comparison.compare import compare
 from kubestow.solver.api import solve
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.replay import ReplayFailure, moves_of, outcome_of, replay
 
 NONE = EvictionLimits(evictions=0)
@@ -231,7 +231,7 @@ def test_a_search_keeps_no_plan_that_breaks_a_limit(within, limits):
     plan = solve(FULL, OPTIONS)
     index = build_cluster(FULL)
     outcome = outcome_of(plan, moves_of(index, plan), {})
-    assert valuate(build_cluster(limited(FULL, *limits)), outcome).guarded is within
+    assert evaluate_outcome(build_cluster(limited(FULL, *limits)), outcome).within_limits is within
 
 
 def test_a_plan_names_the_limits_of_its_round():

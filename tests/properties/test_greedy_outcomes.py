@@ -97,7 +97,7 @@ def test_the_better_of_greedys_outcome_and_the_best_plan(row):
     cluster_ = build_cluster(row.snapshot)
     assert values(greedy) == row.greedy
     assert not greedy.stats.admissible
-    assert row.fault in list(inadmissible(cluster_, moves_of(cluster_, greedy)))
+    assert row.error in list(inadmissible(cluster_, moves_of(cluster_, greedy)))
     best = {name: value for name, (_, value) in best_plan(cluster_).tiers.items() if value}
     assert best == row.plan
     assert values(optimal) == (row.plan if optimal.stats.admissible else row.greedy)

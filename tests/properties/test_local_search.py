@@ -36,5 +36,5 @@ def test_no_victim_can_stay_wherever_the_search_stops(make, seed, monkeypatch):
     assert solved.plan.stats.verified
     for victim in outcome.victims if outcome.admissible else ():
         moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod != victim]
-        needed = follow(cluster, moves, outcome.allocations).fault or any(inadmissible(cluster, moves))
+        needed = follow(cluster, moves, outcome.allocations).error or any(inadmissible(cluster, moves))
         assert needed or cluster.pods[victim].terminating, cluster.pods[victim].key

@@ -110,7 +110,7 @@ def test_a_round_without_time_has_a_plan_and_the_bound_of_its_classes(monkeypatc
         build_problem = unsearched.build_problem
         monkeypatch.setattr(unsearched, "build_problem", slowly)
     with use_clock(lambda: now[0]):
-        found = search.search_round(index, greedy, options, None, 0.0, least=0)
+        found = search.search_round(index, greedy, options, None, 0.0, min_weight=0)
     assert len(found.best.placed) == len(greedy.placed) == 3 * number
     assert found.bounds[tiers.scheduled(0)] == (5 * number, False)
     assert not found.interrupted
@@ -118,9 +118,9 @@ def test_a_round_without_time_has_a_plan_and_the_bound_of_its_classes(monkeypatc
 
 def test_a_part_without_time_has_a_plan_and_the_bound_of_its_classes(monkeypatch):
     index = build_cluster(pools(1))
-    piece = part_search.Piece(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
-    monkeypatch.setattr(part_search, "LEAST_SECONDS", 1e-9)
-    shared = part_search.Shared(index.snapshot, OPTIONS, [index])
+    piece = part_search.PartTask(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
+    monkeypatch.setattr(part_search, "MIN_SECONDS", 1e-9)
+    shared = part_search.SharedRound(index.snapshot, OPTIONS, [index])
     found = part_search.search_part(shared, piece, lambda _: None)
     assert found.values[tiers.scheduled(0)] == 3
     assert found.bounds[tiers.scheduled(0)] == found.trivial_bounds[tiers.scheduled(0)] == 5
@@ -131,7 +131,7 @@ def test_classes_that_take_too_long_are_given_up():
     index = build_cluster(pools(1))
     greedy = greedy_outcome(index)[0]
     found = search.search_round(
-        index, greedy, OPTIONS, None, monotonic(), watch=out_of_time_in("finding classes: classes")
+        index, greedy, OPTIONS, None, monotonic(), listener=out_of_time_in("finding classes: classes")
     )
     assert len(found.best.placed) == 3
     assert found.bounds[tiers.scheduled(0)] == (6, False)
@@ -143,7 +143,9 @@ def test_classes_may_overrun_the_deadline_by_a_share_of_the_time_spent(spent, gr
 
     def classes_after(seconds):
         now[0] = spent
-        return unsearched.classes(index, 0.0, Deadline(0.0), lambda *_: now.__setitem__(0, spent + seconds))
+        return unsearched.build_with_grace(
+            index, 0.0, Deadline(0.0), lambda *_: now.__setitem__(0, spent + seconds)
+        )
 
     with use_clock(lambda: now[0]):
         assert len(classes_after(0.9 * grace).classes) == 2

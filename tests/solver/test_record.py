@@ -14,7 +14,7 @@ from kubestow.solver.decomposition.records import PartRecord, added_up
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import TierValue
-from kubestow.solver.record import MOST_POINTS, Record, progress_of, thinned
+from kubestow.solver.record import MAX_POINTS, Record, progress_of, thinned
 
 
 def point(seconds, value, bound=9, tier="t"):
@@ -58,7 +58,7 @@ def test_a_tier_has_at_most_so_many_points(points, left):
 
 def test_however_many_there_were_the_first_and_the_last_are_there():
     found = thinned([point(k / 1000, k) for k in range(5000)])
-    assert (found[0].value, found[-1].value, len(found)) == (0, 4999, MOST_POINTS)
+    assert (found[0].value, found[-1].value, len(found)) == (0, 4999, MAX_POINTS)
     assert [p.seconds for p in found] == sorted(p.seconds for p in found)
 
 
@@ -115,7 +115,7 @@ ROUND = cluster(*packed("r"), *packed("s"))
 def test_every_point_is_true_of_its_moment(least):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")
-    found = search_round(index, greedy, OPTIONS, None, monotonic(), least=least)
+    found = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=least)
     tiers = found.valuation.tiers
     best = {t.name: t.value for t in tiers}
     known, vectors = {}, []

@@ -142,7 +142,7 @@ def solve_with_delay(monkeypatch, step, seconds):
         return function(*arguments)
 
     monkeypatch.setattr(api, step, delayed)
-    monkeypatch.setattr(tier_search.Search, "methods", lambda self: [])
+    monkeypatch.setattr(tier_search.RoundSearch, "methods", lambda self: [])
     with use_clock(lambda: now[0]):
         return api.solve(overfull(0), replace(OPTIONS, time_limit=LIMIT))
 

@@ -180,7 +180,7 @@ class PurchaseMoves(Method):
         """Whether a purchase has yet to be tried."""
         return bool(self._purchases)
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a good share of the time: the search restarts in each turn."""
         return _PURCHASE_SHARE * self.state.options.time_limit
 

@@ -63,7 +63,7 @@ class ConsolidationState(BuyingState):
     Attributes
     ----------
     listener : ProgressListener
-        Unlike `watch`, it does not enforce the deadline.
+        Unlike `listener`, it does not enforce the deadline.
     starts : dict
         A plan for each purchase whose round is built.
     """
@@ -76,7 +76,7 @@ class ConsolidationState(BuyingState):
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of the best plan. An outcome means nothing without its purchase."""
-        return ObjectiveVector(self.best.tiers, {}, guarded=True)
+        return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
         """Return the pods that some node takes, or zero cost."""

@@ -66,7 +66,7 @@ class AggregateBounds(_PurchaseMethod):
         """Whether it has had no turn."""
         return not self._turns
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a good share of the time: a turn does not continue the previous one."""
         return max(_MIN_SECONDS, _FIRST_BOUND * self.state.options.time_limit)
 
@@ -128,7 +128,7 @@ class NodeExchange(_PurchaseMethod):
         """Whether a purchase has yet to be packed."""
         return bool(self._starts)
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
         return 0.2 + 2e-4 * len(self.state.supply.pod_class)
 
@@ -141,7 +141,7 @@ class NodeExchange(_PurchaseMethod):
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
         self._turns, before = self._turns + 1, local.costs
         if self._starts:
-            local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget())))
+            local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
             floor = [state.bound(name, state.costs) for name in (PRICE, NODES)]
             if not local.improve(floor, min(Deadline.after(budget), state.deadline)):
@@ -161,7 +161,7 @@ class BestRound(_PurchaseMethod):
         state = self.state
         return tier < len(state.supply.levels) and self._is_first_open(tier) and not state.best.proven
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return the time for a round with a short search."""
         return 1 + 4 * self.state.trial_seconds
 

@@ -59,7 +59,7 @@ class PurchaseState(BuyingState):
         best = self.best
         placed = (TierValue(name, "max", n) for name, n in zip(self.supply.levels, best.placed, strict=True))
         costs = TierValue(tiers.PRICE, "min", best.price), TierValue(NODES, "min", sum(best.counts))
-        return ObjectiveVector((*placed, *costs), {}, guarded=True)
+        return ObjectiveVector((*placed, *costs), {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
         """Return the pods that some node takes, or zero cost."""

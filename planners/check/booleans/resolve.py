@@ -14,7 +14,7 @@ from ....framework.dra.index import claim_keys, device_index
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....framework.state.state import State
 from ....solver.plans.device_allocations import newest_devices
-from ....solver.plans.objective import valuate
+from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import follow, inadmissible
 from .devices import add_devices
@@ -103,6 +103,6 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:
     """Whether steps are a plan: the framework replays them, and no rule of a plan is broken."""
-    if follow(cluster, moves, outcome.allocations).fault or any(True for _ in inadmissible(cluster, moves)):
+    if follow(cluster, moves, outcome.allocations).error or any(True for _ in inadmissible(cluster, moves)):
         return False
-    return valuate(cluster, replace(outcome, moves=moves)).guarded
+    return evaluate_outcome(cluster, replace(outcome, moves=moves)).within_limits

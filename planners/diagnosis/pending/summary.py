@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.pending import PendingCause, PendingSummary
 from ....solver.api import solve_greedy_round, solve_round
-from ....solver.plans.document import left_out, nominate_waiting
+from ....solver.plans.document import nominate_waiting, unscheduled_pods
 from .root_cause import RootCause, root_cause
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[Pen
     gained = set() if better is None else _gained(cluster, solved.plan, better)
     by_kind: dict[Hashable, RootCause] = {}
     pods: dict[RootCause, list[str]] = defaultdict(list)
-    for i, kind in left_out(cluster, solved.outcome):
+    for i, kind in unscheduled_pods(cluster, solved.outcome):
         key = cluster.pods[i].key
         if key not in gained and kind not in by_kind:
             by_kind[kind] = root_cause(cluster, state, i)

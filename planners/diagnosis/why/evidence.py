@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ....solver.plans.device_allocations import written
+from ....solver.plans.device_allocations import allocation_documents
 from ....solver.plans.document import steps_of
 
 if TYPE_CHECKING:
@@ -46,6 +46,6 @@ def _placement(answer: Placeability) -> tuple[dict[str, str], list[str], dict[st
     evicted = sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating)
     evidence = {
         "steps": [step.model_dump(by_alias=True) for step in steps_of(cluster, outcome)],
-        "allocations": list(written(outcome.allocations)),
+        "allocations": list(allocation_documents(outcome.allocations)),
     }
     return placed, evicted, evidence

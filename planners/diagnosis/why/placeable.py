@@ -20,10 +20,10 @@ from ....models.tiers import ASKED
 from ....solver.deadline import Deadline, monotonic
 from ....solver.decomposition.search import search_round
 from ....solver.options import SolveOptions
-from ....solver.plans.objective import valuate
+from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import follow, inadmissible
-from ....solver.search.tier_search import Search
+from ....solver.search.tier_search import RoundSearch
 from .helpers import helpers, looked_at, together
 from .witness import after_another, by_themselves
 
@@ -111,7 +111,7 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         if answer.verdict is Verdict.YES:
             return answer
     part = cluster.with_queue(unit)
-    search = Search(build_problem(part), options, None, start)
+    search = RoundSearch(build_problem(part), options, None, start)
     search.run([])
     if search.interrupted:
         raise KeyboardInterrupt
@@ -137,7 +137,7 @@ def _with_others(
         part = cluster.with_queue([*unit, *some])
         seconds = _SHARE * (options.time_limit - monotonic() + start)
         limited = replace(options, time_limit=max(seconds, 0.1))
-        search = Search(build_problem(part), limited, None, monotonic())
+        search = RoundSearch(build_problem(part), limited, None, monotonic())
         search.run([])
         if search.valuation.by_name()[ASKED]:
             return _replayed(part, search.best, alone=False)
@@ -170,8 +170,8 @@ def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeabilit
     """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
     run = follow(cluster, outcome.moves, outcome.allocations)
     valid = (
-        not (run.fault or next(inadmissible(cluster, outcome.moves), ""))
+        not (run.error or next(inadmissible(cluster, outcome.moves), ""))
         and not cluster.asked.isdisjoint(outcome.placed)
-        and valuate(cluster, outcome, end=run.end).guarded
+        and evaluate_outcome(cluster, outcome, end=run.end).within_limits
     )
     return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)

@@ -40,7 +40,7 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
         Whether to keep a pod if one of its class would be bound to its node; the final state is the same.
     """
     counts = Counter(solution.counts)
-    evictions = Counter(solution.leaving)
+    evictions = Counter(solution.evictions)
     for index, victims in movable_by_class(problem).items() if cancel else ():
         for v in victims:
             both = min(evictions[v.index], counts[index, v.node])
@@ -78,7 +78,7 @@ def balanced(
 def overlaps(problem: Problem, solution: Solution) -> bool:
     """Whether a pod leaves a node that receives a pod of its class."""
     return any(
-        solution.leaving.get(v.index, 0) and solution.counts.get((index, v.node), 0)
+        solution.evictions.get(v.index, 0) and solution.counts.get((index, v.node), 0)
         for index, victims in movable_by_class(problem).items()
         for v in victims
     )

@@ -145,7 +145,7 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     used = {index for index, _ in solution.counts} | {
         index
         for index, victims in movable_by_class(problem).items()
-        if any(solution.leaving.get(v.index) for v in victims)
+        if any(solution.evictions.get(v.index) for v in victims)
     }
     assert problem.mobility is not None
     rules = problem.mobility.rules

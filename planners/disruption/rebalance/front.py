@@ -104,7 +104,7 @@ def _aggregate_point(
     for moves in plans:
         outcome, end = outcome_of(capped, moves)
         value = value_of(capped.cluster, mobility, outcome, end)
-        if value.guarded:
+        if value.within_limits:
             candidates.append((value.costs, value, outcome))
     _, value, plan = min(candidates, key=lambda item: item[0])
     first = value.tiers[0].name

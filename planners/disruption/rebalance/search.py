@@ -69,7 +69,7 @@ class AggregateBounds(Method):
                 )
                 if (bound := optimum.bound) is not None:
                     state.add_bound(name, bound, state.above(tier))
-                    state.report_known(name)
+                    state.report_best(name)
 
 
 class NodeFreeing(Method):
@@ -102,7 +102,7 @@ class NodeFreeing(Method):
         """Whether it has yet to start. The other methods start from its plan."""
         return self._search is None
 
-    def first_budget(self) -> float:
+    def first_budget(self, tier: int) -> float:
         """Return enough time to turn a placement into a plan."""
         return 0.5 + 3 * self._planning_seconds
 
@@ -193,4 +193,4 @@ class MoveSearch:
         except KeyboardInterrupt:
             state.interrupted = True
         for name in state.names:
-            state.report_known(name)
+            state.report_best(name)

@@ -10,7 +10,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.state.moves import Bind
 from ....solver.deadline import NEVER
 from ....solver.plans.apply import apply_moves
-from ....solver.polish.candidate import refused
+from ....solver.polish.candidate import apply_by_bisection
 from ....solver.polish.relocation import SOFT_PLUGINS
 from .decoding import outcome_of, replays
 from .value import free_nodes, value_of
@@ -47,7 +47,9 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadl
             outcome = candidate
         return same
 
-    refused(list(_better_targets(mobility, outcome, end, deadline.fraction(0.5))), retarget, deadline)
+    apply_by_bisection(
+        list(_better_targets(mobility, outcome, end, deadline.fraction(0.5))), retarget, deadline
+    )
     return outcome
 
 

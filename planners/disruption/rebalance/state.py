@@ -39,7 +39,7 @@ class MoveState(SearchState):
     @property
     def too_large(self) -> bool:
         """Whether a model of all nodes would cost more time and memory than it can repay."""
-        return self.decisions > self.params.most_modelled // 2
+        return self.decisions > self.params.max_model // 2
 
     def trivial_bound(self, name: str) -> int:
         """Return the end of a tier's range, which bounds every plan."""
@@ -63,13 +63,13 @@ class MoveState(SearchState):
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Value a plan, and keep it if it is the best so far and passes the replay."""
         value = self.evaluate(outcome, end)
-        if value.guarded and value.costs < self.incumbent.valuation.costs:
+        if value.within_limits and value.costs < self.incumbent.valuation.costs:
             if error := replay_error(self.problem, outcome.moves):
                 with contained():
                     raise RuntimeError(f"a candidate plan failed its replay: {error}")
-            value = replace(value, guarded=not error)
+            value = replace(value, within_limits=not error)
             self.incumbent.offer(outcome, value)
-            self.credit_plan(value.guarded)
+            self.credit_plan(value.within_limits)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
@@ -84,7 +84,7 @@ class MoveState(SearchState):
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
         expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
-        attained = value.guarded and [costs[n] for n in modelled] <= expected
+        attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 
     def end_of_best(self) -> State:

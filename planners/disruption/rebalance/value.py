@@ -45,7 +45,7 @@ def value_of(
     return ObjectiveVector(
         tiers=tuple(_tiers(cluster, mobility, outcome, end, prefer)),
         violates={},
-        guarded=not any(True for _ in violations),
+        within_limits=not any(True for _ in violations),
     )
 
 

@@ -123,7 +123,7 @@ ROWS = [
 def test_free_nodes(objects, told):
     found = free_nodes(cluster(*objects))
     assert (found.free, found.emptied, found.at_most) == told
-    assert not follow(found.cluster, found.moves, {}).fault
+    assert not follow(found.cluster, found.moves, {}).error
 
 
 def test_no_more_pods_are_tried_than_may_be():
@@ -183,4 +183,4 @@ def test_the_best_re_placing_lies_between_first_fit_and_the_bound(drawn):
         objects.append(owned(built, controller) if controller else built)
     found = free_nodes(cluster(*objects))
     assert found.emptied <= best(nodes, pods, allowed) <= found.at_most
-    assert not follow(found.cluster, found.moves, {}).fault
+    assert not follow(found.cluster, found.moves, {}).error

@@ -15,7 +15,7 @@ from kubestow.planners.comparison import without_violations
 from kubestow.planners.comparison.sparing import spare_violating_victims
 from kubestow.reports.html.reading import read_document
 from kubestow.solver.api import solve_greedy_round
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.replay import follow, inadmissible
 
 VIOLATING = "guard-at-the-value"
@@ -78,8 +78,8 @@ def test_plan_with_spared_victims_replays_without_violations(generate):
             continue
         violating += 1
         outcome, value = spare_violating_victims(solved)
-        assert follow(solved.cluster, outcome.moves, outcome.allocations).fault == "", seed
+        assert follow(solved.cluster, outcome.moves, outcome.allocations).error == "", seed
         assert list(inadmissible(solved.cluster, outcome.moves)) == [], seed
-        assert value == valuate(solved.cluster, outcome), seed
-        assert (value.violates, value.guarded) == ({}, True), seed
+        assert value == evaluate_outcome(solved.cluster, outcome), seed
+        assert (value.violates, value.within_limits) == ({}, True), seed
     assert violating

@@ -17,7 +17,7 @@ from kubestow.solver.arrays.model import OUT, Assignment
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search
 from kubestow.solver.local.search import LocalSearch
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.work import metering
 
@@ -48,7 +48,7 @@ def random_solutions(model, seed):
 
 
 def array_costs(model, outcome):
-    values = valuate(model.problem.cluster, outcome).by_name()
+    values = evaluate_outcome(model.problem.cluster, outcome).by_name()
     return tuple(model.costs.cost(k + 1, values[name]) for k, name in enumerate(model.costs.names))
 
 
@@ -85,7 +85,7 @@ def test_every_solution_is_a_plan_if_all_rules_have_counters(make, seed):
         attempt = decode(model, solution.assignment, pinned, Outcome())
         assert not attempt.rejected
         outcome = attempt.outcome()
-        assert valuate(model.problem.cluster, outcome).guarded
+        assert evaluate_outcome(model.problem.cluster, outcome).within_limits
         pairs = [
             sorted(zip(model.item_class, *each, strict=True))
             for each in (assignment_of(model, outcome), solution.assignment)

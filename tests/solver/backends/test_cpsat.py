@@ -33,4 +33,4 @@ def test_infeasibility_gives_no_bound_and_is_a_proof_only_on_request(meaning):
     model.add(x <= 1)
     model.minimize(x)
     result = cpsat.solve(cpsat.cp_solver(), model, if_infeasible=meaning, early_bounds=True)
-    assert (result.found, result.bound, result.infeasible) == (False, None, meaning == "proof")
+    assert (result.has_solution, result.bound, result.infeasible) == (False, None, meaning == "proof")

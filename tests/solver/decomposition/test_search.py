@@ -15,7 +15,7 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import monotonic
-from kubestow.solver.decomposition.search import LEAST, bounds_of_parts, search_round
+from kubestow.solver.decomposition.search import MIN_PART_WEIGHT, bounds_of_parts, search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.replay import replay
 
@@ -77,7 +77,7 @@ def test_an_interruption_keeps_what_is_known_of_every_part(seed):
     def interrupt(progress):
         raise KeyboardInterrupt
 
-    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), least=APART)
+    found = search_round(index, greedy, OPTIONS, interrupt, monotonic(), min_weight=APART)
     plan = plan_of(index, found)
     replay(index, plan)
     assert found.interrupted
@@ -203,7 +203,7 @@ def test_a_round_is_split_only_if_greedy_leaves_something_to_gain(pods, split, m
 
 def test_small_rounds_are_searched_as_a_whole():
     """Every part of a test's size is below what a search of its own is worth."""
-    assert sum(part.weight for part in parts_of(cluster(*POOLS, A, B))) < LEAST
+    assert sum(part.weight for part in parts_of(cluster(*POOLS, A, B))) < MIN_PART_WEIGHT
 
 
 @pytest.mark.parametrize(

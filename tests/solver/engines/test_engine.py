@@ -19,7 +19,7 @@ from kubestow.solver.api import solve
 from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.engines.dask_engine import require_dask
-from kubestow.solver.engines.engine import Here, Processes, engine_for
+from kubestow.solver.engines.engine import InProcess, Processes, engine_for
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.studies.batch import study
@@ -67,7 +67,7 @@ def waiting(shared, piece, report):
     return f"{piece} was not told"
 
 
-@pytest.mark.parametrize("engine", [Here(), Processes(2)], ids=["here", "processes"])
+@pytest.mark.parametrize("engine", [InProcess(), Processes(2)], ids=["here", "processes"])
 class TestLocalEngines:
     @pytest.mark.slow
     def test_every_piece_gets_its_result_and_its_news_arrive(self, engine):
@@ -141,7 +141,7 @@ def test_there_are_no_more_slots_than_workers_and_pieces(options, slots):
 def found(snapshot, options):
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster)
-    result = search_round(cluster, greedy, options, None, monotonic(), least=1)
+    result = search_round(cluster, greedy, options, None, monotonic(), min_weight=1)
     return result.best, result.bounds, result.variables
 
 
@@ -257,7 +257,7 @@ def test_engines_that_are_none_are_refused(options, words):
 
 
 def test_progress_is_that_of_the_whole_round(round_of_three, monkeypatch):
-    monkeypatch.setattr("kubestow.solver.decomposition.search.LEAST", 1)
+    monkeypatch.setattr("kubestow.solver.decomposition.search.MIN_PART_WEIGHT", 1)
     heard = []
     plan = solve(round_of_three, OPTIONS, heard.append)
     values = {tier.name: tier for tier in plan.tiers}

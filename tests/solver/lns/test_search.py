@@ -81,7 +81,7 @@ def test_a_solution_is_what_the_model_reads_of_the_point(make):
     outcome = begin(problem, lns, [tiers.scheduled(problem.levels[0])])
     counts, leaving = counted(problem, outcome)
     assert dict(lns.solution.counts) == counts
-    assert dict(lns.solution.leaving) == leaving
+    assert dict(lns.solution.evictions) == leaving
     assignment = assign(problem, lns.solution)
     assert len(assignment.placed) == len(outcome.placed)
 
@@ -138,7 +138,7 @@ def test_who_leaves_with_a_pod_on_the_node_is_free_with_it():
     names = {v.name for k, v in enumerate(model.context.model.proto.variables) if k in free}
     assert {"evicted[default/ma]", "evicted[default/mb]", "whole[default/g]"} <= names
     assert any(steps(lns, 5))
-    assert sum(lns.solution.leaving.values()) == 2
+    assert sum(lns.solution.evictions.values()) == 2
 
 
 def test_a_closure_that_grows_too_large_is_the_nodes_alone():
@@ -171,4 +171,4 @@ def test_nodes_that_lack_more_than_64_bits_hold_are_drawn_like_others():
     begin(problem, lns, [tiers.scheduled(5)])
     list(steps(lns, 5))
     assert sum(lns.solution.counts.values()) == 9
-    assert sum(lns.solution.leaving.values()) == 2
+    assert sum(lns.solution.evictions.values()) == 2

@@ -11,7 +11,7 @@ from kubestow.framework.dra.index import claim_keys
 from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 from kubestow.models.tiers import PREFERENCES
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome, dump
 
 
@@ -45,4 +45,4 @@ def test_greedys_own_end_is_worth_what_its_moves_are(prefer):
         for seed in range(20):
             index = build_cluster(make(seed))
             outcome, value = greedy_outcome(index, prefer)
-            assert value == valuate(index, outcome, prefer)
+            assert value == evaluate_outcome(index, outcome, prefer)

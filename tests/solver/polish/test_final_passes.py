@@ -9,9 +9,9 @@ from kubestow.framework.planning.measures.soft_constraints import unmet_soft_con
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.deferring import attempt
-from kubestow.solver.plans.objective import end_state, valuate
+from kubestow.solver.plans.objective import end_state, evaluate_outcome
 from kubestow.solver.polish import relocation, reprieve
-from kubestow.solver.polish.candidate import Candidate, refused
+from kubestow.solver.polish.candidate import Candidate, apply_by_bisection
 from kubestow.solver.polish.relocation import relocate
 
 WEB = pod("web").label(app="web").req(cpu="1")
@@ -22,7 +22,7 @@ def plan_of(*objects, nodes):
     index = build_cluster(cluster(*objects))
     moves = [step(i) for i in index.bound for step in (Mark, Leave)]
     outcome = attempt(index, [*moves, *map(Bind, index.pending, nodes)]).outcome()
-    return Candidate(index, outcome, valuate(index, outcome), "none")
+    return Candidate(index, outcome, evaluate_outcome(index, outcome), "none")
 
 
 def unmet(plan):
@@ -96,4 +96,4 @@ def test_pods_keep_greedys_node_if_that_costs_nothing():
 
 
 def test_bisection_isolates_the_edits_that_fail():
-    assert refused(range(9), lambda edits: {2, 7}.isdisjoint(edits)) == [2, 7]
+    assert apply_by_bisection(range(9), lambda edits: {2, 7}.isdisjoint(edits)) == [2, 7]

@@ -16,7 +16,7 @@ from kubestow.solver.deadline import Deadline
 from kubestow.solver.ordering.decoding import complete
 from kubestow.solver.plans.apply import new_allocations
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import end_state, valuate
+from kubestow.solver.plans.objective import end_state, evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
 from kubestow.solver.search.construction import admissible_part, smallest_first
@@ -51,7 +51,7 @@ def test_the_end_state_that_is_handed_on_is_the_one_in_which_the_moves_end(make)
     assert end.node_of.tolist() == replayed.node_of.tolist()
     assert end.requested.tolist() == replayed.requested.tolist()
     assert new_allocations(problem.state, end) == new_allocations(problem.state, replayed)
-    assert valuate(problem.cluster, outcome, end=end) == valuate(problem.cluster, outcome)
+    assert evaluate_outcome(problem.cluster, outcome, end=end) == evaluate_outcome(problem.cluster, outcome)
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
@@ -126,7 +126,9 @@ def test_higher_priorities_come_first_however_large():
         node("a", cpu="4"), pod("large").req(cpu="4").priority(10), pod("small").req(cpu="1").times(4)
     )
     problem = build_problem(build_cluster(snapshot))
-    values = valuate(problem.cluster, smallest_first(problem, Deadline.after(LATER)).outcome).by_name()
+    values = evaluate_outcome(
+        problem.cluster, smallest_first(problem, Deadline.after(LATER)).outcome
+    ).by_name()
     assert values["scheduled[priority=10]"] == 1
 
 

@@ -26,7 +26,7 @@ from kubestow.solver.search.group_domains import GroupDomains
 from kubestow.solver.search.incumbent import Incumbent
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
 from kubestow.solver.search.state import SearchState
-from kubestow.solver.search.tier_search import Search
+from kubestow.solver.search.tier_search import RoundSearch
 
 NAMES = (("placed", "max"), ("evicted", "min"), ("used", "min"))
 EMPTY = build_cluster(cluster())
@@ -263,7 +263,7 @@ class SkipsFirstTier(exact.WholeModel):
         return tier > 0 or bool(self.state.tally(self.name).turns)
 
 
-class Hurried(Search):
+class Hurried(RoundSearch):
     """Has no plan to start from, and begins with the lower tiers."""
 
     def methods(self):

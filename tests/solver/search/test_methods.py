@@ -16,7 +16,7 @@ from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.construction import Construction
 from kubestow.solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
-from kubestow.solver.search.tier_search import Search
+from kubestow.solver.search.tier_search import RoundSearch
 from kubestow.solver.work import metering
 
 SCHEDULED = tiers.scheduled(0)
@@ -35,7 +35,7 @@ def value_and_bound(*, bound=6, interrupted=False):
     """Search from the plan in queue order, with a known bound."""
     problem = build_problem(build_cluster(CROWDED))
     with metering():
-        search = Search(problem, replace(OPTIONS, time_limit=1))
+        search = RoundSearch(problem, replace(OPTIONS, time_limit=1))
         search.state.add_bound(SCHEDULED, bound, ())
         search.state.interrupted = interrupted
         search.run([complete(problem, ()).outcome])

@@ -14,10 +14,10 @@ from kubestow.framework.rules.budgets import budgets_of
 from kubestow.framework.rules.spread import eligible_nodes, hard_constraints, spread_matches
 from kubestow.framework.state.moves import Bind, Leave, Mark, bound_nodes, pods_leaving
 from kubestow.framework.state.state import State
-from kubestow.solver.plans.apply import apply_moves, refused_devices
-from kubestow.solver.plans.device_allocations import faults_of_devices
+from kubestow.solver.plans.apply import apply_moves, device_rejection
+from kubestow.solver.plans.device_allocations import device_errors
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.objective import valuate
+from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
 from support.assertions.plans import told
@@ -65,7 +65,7 @@ def test_the_best_plan_is_a_plan(make, seed):
         match move:
             case Bind(pod, n):
                 assert framework_for(cluster, pod).filter_node(state, pod, n).ok
-                assert not refused_devices(cluster, state, pod, n, best.allocations)
+                assert not device_rejection(cluster, state, pod, n, best.allocations)
             case Leave(pod):
                 assert state.terminating[pod]
         before = set(state.claims.allocations) if state.claims is not None else set()
@@ -73,7 +73,7 @@ def test_the_best_plan_is_a_plan(make, seed):
         if isinstance(move, Bind) and state.claims is not None:
             homes |= dict.fromkeys(state.claims.allocations.keys() - before, move.node)
     assert list(inadmissible(cluster, best.moves)) == []
-    assert list(faults_of_devices(cluster, state, best.allocations, homes)) == []
+    assert list(device_errors(cluster, state, best.allocations, homes)) == []
 
 
 def by_definition(cluster, placed, left, allocations=()):
@@ -92,8 +92,8 @@ def by_vector(cluster, placed, left, moves=None, allocations=()):
     outcome = Outcome(
         moves=tuple(moves), placed=placed, victims=dict.fromkeys(left), allocations=dict(allocations)
     )
-    value = valuate(cluster, outcome)
-    return {tier.name: tier.value for tier in value.tiers if tier.value} if value.guarded else None
+    value = evaluate_outcome(cluster, outcome)
+    return {tier.name: tier.value for tier in value.tiers if tier.value} if value.within_limits else None
 
 
 @pytest.mark.parametrize("make, seed", ROUNDS)

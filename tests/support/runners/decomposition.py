@@ -28,7 +28,7 @@ def solved(snapshot, least, options=OPTIONS):
     greedy, _ = greedy_outcome(cluster, options.prefer)
     with metering() if options.work_limit else nullcontext():
         options = replace(options, time_limit=options.work_limit or options.time_limit)
-        result = search_round(cluster, greedy, options, None, monotonic(), least=least)
+        result = search_round(cluster, greedy, options, None, monotonic(), min_weight=least)
     plan = plan_of(cluster, result)
     replay(cluster, plan, options.prefer)
     return plan

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kubestow.solver.search import params
 from kubestow.solver.search.exact import WholeModel
-from kubestow.solver.search.tier_search import Search
+from kubestow.solver.search.tier_search import RoundSearch
 
 
 def search_with(monkeypatch, **changes):
@@ -14,8 +14,10 @@ def search_with(monkeypatch, **changes):
 
 def only_methods(monkeypatch, *kinds):
     """Leave every search of a test with the methods of some classes."""
-    methods = Search.methods
-    monkeypatch.setattr(Search, "methods", lambda self: [m for m in methods(self) if isinstance(m, kinds)])
+    methods = RoundSearch.methods
+    monkeypatch.setattr(
+        RoundSearch, "methods", lambda self: [m for m in methods(self) if isinstance(m, kinds)]
+    )
 
 
 def cp_sat_not_first(monkeypatch):

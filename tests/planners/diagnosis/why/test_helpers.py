@@ -94,7 +94,7 @@ def test_a_plan_without_a_search(objects, placed, evicted):
     plan = next(chain(by_themselves(built, [p]), after_another(built, p, others, frozenset())))
     assert {built.pods[i].pod.name for i in plan.placed} == placed
     assert {built.pods[v].pod.name for v in plan.victims} == evicted
-    assert not follow(built, plan.moves, plan.allocations).fault
+    assert not follow(built, plan.moves, plan.allocations).error
     assert not list(inadmissible(built, plan.moves))
 
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ..options import Progress
 
 
-class News:
+class CombinedProgress:
     """Values and bounds of every tier while parts are searched: the sums of those that the parts report."""
 
     def __init__(self, names: Sequence[str], base: Mapping[str, int], parts: int) -> None:
@@ -20,24 +20,24 @@ class News:
         self._incumbents: dict[str, dict[int, int]] = {name: {} for name in names}
         self._bounds: dict[str, dict[int, int]] = {name: {} for name in names}
 
-    def of(self, part: int, news: Progress) -> Progress:
+    def record(self, part: int, progress: Progress) -> Progress:
         """Record a part's progress and return that of the round."""
-        if news.incumbent is not None:
-            self._incumbents[news.tier][part] = news.incumbent
-        if news.bound is not None:
-            self._bounds[news.tier][part] = news.bound
+        if progress.incumbent is not None:
+            self._incumbents[progress.tier][part] = progress.incumbent
+        if progress.bound is not None:
+            self._bounds[progress.tier][part] = progress.bound
         return replace(
-            news,
-            incumbent=self._sum(news.tier, self._incumbents),
-            bound=self._sum(news.tier, self._bounds),
+            progress,
+            incumbent=self._sum(progress.tier, self._incumbents),
+            bound=self._sum(progress.tier, self._bounds),
         )
 
-    def done(self, part: int, values: Mapping[str, int], bounds: Mapping[str, int]) -> None:
+    def record_result(self, part: int, values: Mapping[str, int], bounds: Mapping[str, int]) -> None:
         """Record a part's result: each tier's value and bound."""
         for name in self._incumbents:
             self._incumbents[name][part] = values[name]
             self._bounds[name][part] = bounds[name]
 
-    def _sum(self, tier: str, known: Mapping[str, Mapping[int, int]]) -> int | None:
-        base, reported = self._base[tier], known[tier]
+    def _sum(self, tier: str, values: Mapping[str, Mapping[int, int]]) -> int | None:
+        base, reported = self._base[tier], values[tier]
         return base + sum(v - base for v in reported.values()) if len(reported) == self._parts else None
