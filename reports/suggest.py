@@ -23,6 +23,7 @@ _COUNTED: Final = {
     "nothing": "cannot be helped",
     "open": "ran out of time",
 }
+_MORE_TIME: Final = "If time ran out, raise --time-limit, or name one pod or group to give it all the time."
 
 
 def suggest_report(document: SuggestDocument) -> RenderableType:
@@ -61,10 +62,12 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
         )
         for answer in sorted(document.answers, key=lambda each: (not each.suggestions, -len(each.alike)))
     ]
+    undecided = any(answer.answer == "open" for answer in document.answers)
     return [
         *section("Answers", ("subject", "similar pods", "cheapest change found"), rows, (1,), "answers"),
         Text(""),
         Text("Name a pod or group for its alternatives and kubectl commands, or add --all.", "dim"),
+        *([Text(_MORE_TIME, "dim")] if undecided else []),
     ]
 
 
@@ -143,7 +146,8 @@ def _proof(document: SuggestDocument, answer: Suggestions) -> str:
             "provision adds several nodes."
         )
     if not answer.suggestions:
-        return menu
+        remedy = _MORE_TIME if len(document.answers) > 1 else "Raise --time-limit to search longer."
+        return f"{menu} {remedy}" if answer.menu else remedy
     claim = "The first is the cheapest that helps"
     if not document.others_may_wait:
         claim += " and leaves no other pod worse off"

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.inputs import step_costs
 from ....models.inputs.changes import LIKE, AddNodes
-from ..why.core import COUNTING_DOMAINS, find_core
+from ....solver.deadline import OutOfTime
+from ..why.core import COUNTING_DOMAINS, CoreSearch
 from ..why.counting import covering
 from ..why.domains import covering_of_group
 from ..why.placeable import Verdict, placeable
@@ -19,6 +20,7 @@ from ..why.reasons import reasons_of
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from ..why.reasons import Reason, Subject
     from .step import Step
@@ -44,17 +46,24 @@ _RELAXED: Final = {
 """Steps that change the pod's own rules, and the kinds of monotone rules that each relaxes."""
 
 
-def core_of(subject: Subject, options: SolveOptions | None) -> tuple[Reason, ...]:
+def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) -> tuple[Reason, ...]:
     """Return a proven core, or nothing. Without options, only counting is tried."""
     reasons, cluster = reasons_of(subject), subject.cluster
     if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
         return (permanent,)
-    if (counted := covering(subject, reasons) or covering_of_group(subject, reasons)) or options is None:
+    if (
+        (counted := covering(subject, reasons) or covering_of_group(subject, reasons))
+        or options is None
+        or cutoff.expired
+    ):
         return tuple(counted or ())
     asked = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
     if placeable(asked, options, cluster).verdict is not Verdict.NO:
         return ()
-    core = find_core(asked, reasons, options, like=cluster)
+    try:
+        core = CoreSearch(asked, reasons, options, cluster, cutoff).first(None)
+    except OutOfTime:
+        return ()
     return core.reasons if core.proven else ()
 
 

@@ -42,7 +42,8 @@ class Extensions:
     def run(self, steps: tuple[Step, ...]) -> Trial:
         """Try a set of steps."""
         changes = self._trials.change_set(steps)
-        changed, placed = self._trials.changed_round(changes), None
+        changed = None if self._trials.cutoff.expired else self._trials.changed_round(changes)
+        placed = None
         if changed is not None:
             self._trials.rounds += 1
             moved = [step.moves for step in steps if step.moves]

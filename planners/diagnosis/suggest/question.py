@@ -19,11 +19,11 @@ from ....models.eviction_limits import EvictionLimits
 from ....models.progress import unwatched
 from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestion, Suggestions
 from ....solver.api import solve_round
-from ....solver.deadline import Deadline, monotonic
+from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
 from ...assumptions import of_suggestions
 from ..why.placeable import within
-from ..why.subjects import find_subject, group_subject
+from ..why.subjects import find_subject, group_subject, pod_subject
 from .blocking import affecting, core_of
 from .extensions import Extensions
 from .kubectl import kubectl_lines
@@ -72,7 +72,7 @@ def suggest(
         Pending pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
         unscheduled, with equivalent ones merged.
     search : SolveOptions
-        `time_limit` is for everything.
+        `time_limit` is for everything. No step starts after it, and the subjects that remain stay open.
     make : function
         Makes changes on a snapshot (`instances.what_if.apply.changed_by`).
     waited : float
@@ -83,21 +83,25 @@ def suggest(
     KubestowError
         If a name matches nothing pending, or the round needs an unsupported feature.
     """
-    start = monotonic()
+    start, cutoff = monotonic(), Deadline.after(search.time_limit)
+    _group_names(wanted.node_groups)  # invalid groups are an error even if no time is left
     if search.limits:
         snapshot = replace(snapshot, limits=search.limits)
     search = replace(search, limits=EvictionLimits(), prefer="none")
     first = replace(search, time_limit=_SHARE * search.time_limit)
     before = solve_round(snapshot, first, progress, watch=watch)
     subjects = list(subjects_of(before, names))
-    answers: list[Suggestions] = []
+    placed = before.plan.placed()
+    answers = [_unexamined(subject, alike, placed) for subject, alike in subjects]
+    largest_first = sorted(range(len(answers)), key=lambda k: -len(answers[k].pods) - len(answers[k].alike))
     interrupted = before.plan.stats.interrupted
-    for number, (subject, alike) in enumerate(subjects):
-        left = search.time_limit - (monotonic() - start)
-        seconds = left / (len(subjects) - number)
-        one = question_of(snapshot, before, subject, alike, wanted, search, make, seconds)
-        interrupted = interrupted or one.run(watch)
-        answers.append(one.answer())
+    for examined, k in enumerate(largest_first):
+        if interrupted or cutoff.expired:
+            break
+        seconds = cutoff.remaining / (len(subjects) - examined)
+        question = question_of(snapshot, before, *subjects[k], wanted, search, make, seconds, cutoff=cutoff)
+        interrupted = question.run(watch)
+        answers[k] = question.answer()
     return SuggestDocument(
         instance=snapshot.name,
         status=before.plan.status,
@@ -107,6 +111,23 @@ def suggest(
         wall_seconds=round(waited + monotonic() - start, 3),
         interrupted=interrupted,
         assumptions=tuple(of_suggestions(snapshot, answers)),
+    )
+
+
+def _unexamined(subject: Subject, alike: tuple[str, ...], placed: Mapping[str, str]) -> Suggestions:
+    """Return the answer without a search: placed if the best plan places the subject, otherwise open."""
+    is_placed = any(key in placed for key in subject.keys)
+    return Suggestions(
+        subject=subject.name,
+        priority=max(info.priority for info in subject.infos),
+        pods=tuple(info.key for info in subject.infos),
+        alike=alike,
+        answer="placed" if is_placed else "open",
+        complete=is_placed,
+        suggestions=(),
+        menu=0,
+        trials=0,
+        rounds=0,
     )
 
 
@@ -133,7 +154,7 @@ def subjects_of(
         if isinstance(which, tuple) and group is not None:
             yield group_subject(cluster, group), ()
         else:
-            yield find_subject(cluster, pods[0]), tuple(pods[1:])
+            yield pod_subject(cluster, cluster.pod_index[pods[0]]), tuple(pods[1:])
 
 
 def question_of(
@@ -146,6 +167,8 @@ def question_of(
     make: Make,
     seconds: float,
     choose: Callable[[Menu], Menu] = lambda menu: menu,
+    *,
+    cutoff: Deadline = NEVER,
 ) -> Question:
     """Set up a question.
 
@@ -155,28 +178,30 @@ def question_of(
         From now on, for the answer.
     choose : function
         Returns the menu with some of its steps.
+    cutoff : Deadline
+        The end of the whole command. A question may overrun its own seconds, but starts no step after this.
     """
     plan, cluster = before.plan, before.cluster
     running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
     on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
     kept = frozenset[str]() if wanted.others_may_wait else on_nodes - subject.keys
-    names = tuple(_names(wanted.node_groups))
+    names = _group_names(wanted.node_groups)
     asked = Asked(snapshot, subject, wanted.costs, names, movable=running - kept)
     menu = choose(menu_of(asked))
-    deadline = Deadline.after(seconds)
-    trials = Trials(snapshot, cluster, subject.keys, kept, menu, search, make, deadline, wanted.node_groups)
+    deadline = min(Deadline.after(seconds), cutoff)
+    trials = Trials(
+        snapshot, cluster, subject.keys, kept, menu, search, make, deadline, cutoff, wanted.node_groups
+    )
     slow = plan.status != "OPTIMAL" or _FEWEST_ROUNDS * plan.stats.wall_seconds > seconds
     extensions = Extensions(trials, before, subject.keys) if slow and cluster.n_nodes > _SMALL_NODES else None
     return Question(plan, asked, alike, menu, trials, search, wanted.alternatives, extensions)
 
 
-def _names(groups: Sequence[Mapping[str, Any]]) -> Iterator[str]:
-    for item in groups:
-        if item.get("kind") == "Node":
-            name = item.get("metadata", {}).get("name")
-            if not isinstance(name, str):
-                raise KubestowError("--node-groups: a Node has no name")
-            yield name
+def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
+    names = tuple(item.get("metadata", {}).get("name") for item in groups if item.get("kind") == "Node")
+    if not all(isinstance(name, str) for name in names):
+        raise KubestowError("--node-groups: a Node has no name")
+    return names
 
 
 @dataclass(frozen=True, eq=False)
@@ -227,7 +252,7 @@ class Question:
 
     def run(self, watch: ProgressListener) -> bool:
         """Search; return whether Ctrl-C ended it."""
-        if self.is_placed:
+        if self.is_placed or self.trials.cutoff.expired:
             return False
         phase = f"trying changes for {self.subject.name}: sets of steps"
 
@@ -237,7 +262,7 @@ class Question:
         asked, found, seed = self.asked, self.found, self.options.seed
         try:
             limited = within(self.options, self.trials.deadline, _CORE_SHARE)
-            found.core = core_of(self.subject, None if self.extensions else limited)
+            found.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
             needed = affecting(found.core, self.menu.steps)
             if self.extensions and needed != [] and self.trials.seconds_left() > 0:
                 sets = self.extensions.candidates(asked, self.menu)

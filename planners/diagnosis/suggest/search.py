@@ -215,6 +215,8 @@ class Search:
     def _raised(self, trial: Trial, step: Step) -> Trial:
         """Raise one request: first to the largest amount that fits, then, if needed, to one that helps."""
         assert step.request is not None
+        if self._trials.seconds_left() <= 0:
+            return trial  # a larger amount counts only after a trial of its own
         best = trial
 
         def with_it(amount: int) -> tuple[Step, ...]:

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 from ....models.errors import KubestowError
 from ....models.tiers import ASKED, KEPT
 from ....solver.api import solve_round
+from ....solver.deadline import Deadline, OutOfTime
 from ...comparison.what_if import settled
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
     from ....models.inputs.changes import Changed, ChangeSet
     from ....models.plan import Plan, Tier
     from ....models.snapshot import Snapshot
-    from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from .step import Menu, Step
 
@@ -112,7 +112,9 @@ class Trials:
     make : function
         Makes changes (`instances.what_if.apply.changed_by`).
     deadline : Deadline
-        The time by `monotonic` at which trials end.
+        The end of this question's share of the time.
+    cutoff : Deadline
+        The end of the whole command. After it, no round is started and trials are open.
     node_groups : tuple of mapping
         Node groups of which nodes can be added.
     """
@@ -127,6 +129,7 @@ class Trials:
         options: SolveOptions,
         make: Make,
         deadline: Deadline,
+        cutoff: Deadline,
         node_groups: tuple[Mapping[str, Any], ...] = (),
     ) -> None:
         self._snapshot = snapshot
@@ -137,6 +140,7 @@ class Trials:
         self._make = make
         self._node_groups = node_groups
         self.deadline = deadline
+        self.cutoff = cutoff
         self.rounds = 0
         series = menu.series.values()
         self._counting = frozenset(step.series for step in series if step.counts)
@@ -167,6 +171,8 @@ class Trials:
         listed = self._menu.issuperset(steps)
         if listed and any(profile.goes_further(other, self._counting) for other in self._feasible):
             return Feasibility.FEASIBLE
+        if self.cutoff.expired:
+            return Feasibility.OPEN
         found = self._feasibility_in(self.after(steps), self._kept_running - {step.moves for step in steps})
         if listed and found is Feasibility.FEASIBLE:
             self._feasible.append(profile)
@@ -184,6 +190,12 @@ class Trials:
     def run(self, steps: tuple[Step, ...]) -> Trial:
         """Try a set of steps."""
         changes = self.change_set(steps)
+        try:
+            return self._run(steps, changes)
+        except OutOfTime:
+            return Trial(steps, Outcome.OPEN, self._all, changes)
+
+    def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> Trial:
         changed = self.changed_round(changes)
         moved = {step.moves for step in steps if step.moves}
         kept, running = tuple(sorted(self.kept | moved)), self._kept_running - moved
@@ -238,6 +250,8 @@ class Trials:
         return replace(self._options, time_limit=max(self.seconds_left(), _LEAST))
 
     def _feasibility_in(self, changed: Snapshot, running: frozenset[str]) -> Feasibility:
+        if self.cutoff.expired:
+            return Feasibility.OPEN
         self.rounds += 1
         asked = replace(changed, asked=self._asked, kept=tuple(sorted(running)))
         answer = placeable(asked, self._limited(), self._cluster)
@@ -250,6 +264,8 @@ class Trials:
                 return Feasibility.OPEN
 
     def _solve(self, changed: Snapshot) -> Plan:
+        if self.cutoff.expired:
+            raise OutOfTime
         self.rounds += 1
         plan = solve_round(changed, self._limited()).plan
         if plan.stats.interrupted:

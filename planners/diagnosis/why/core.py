@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....solver.deadline import Deadline
+from ....solver.deadline import NEVER, Deadline, OutOfTime
 from .placeable import Verdict, placeable, within
 from .reasons import lifted
 
@@ -87,7 +87,7 @@ def find_core(
 class CoreSearch:
     """Cached placeability queries for one round with some of its reasons lifted.
 
-    Parameters as of `find_core`.
+    The parameters are those of `find_core`. A query that would start after `cutoff` raises `OutOfTime`.
     """
 
     def __init__(
@@ -96,7 +96,9 @@ class CoreSearch:
         reasons: Sequence[Reason],
         options: SolveOptions,
         like: Cluster | None,
+        cutoff: Deadline = NEVER,
     ) -> None:
+        self._cutoff = cutoff
         self._like = like
         self._snapshot = snapshot
         self.reasons = tuple(reasons)
@@ -166,6 +168,8 @@ class CoreSearch:
         """Decide whether the pods can be placed while only these reasons apply."""
         kept = frozenset(map(id, active))
         if kept not in self._known:
+            if self._cutoff is not NEVER and self._cutoff.expired:
+                raise OutOfTime
             gone = [reason for reason in self.reasons if id(reason) not in kept]
             options = within(self._options, self._deadline)
             self._known[kept] = placeable(lifted(self._snapshot, gone), options, self._like)

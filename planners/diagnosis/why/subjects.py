@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....framework.rules.composites import composites
-from ....framework.rules.groups import groups
+from ....framework.rules.groups import group_of, groups
 from ....framework.runs.explain import find_pod
 from ....models.errors import KubestowError
 from .reasons import Subject
@@ -32,13 +32,16 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     if name not in here and not named and len(trees) == 1:
         return _tree(cluster, trees[0])
     if name in here or not named:
-        i = find_pod(cluster, name)
-        group = next((item for item in groups(cluster) if i in item.members), None)
-        return Subject(cluster, f"Pod {cluster.pods[i].key}", (i,), group)
+        return pod_subject(cluster, find_pod(cluster, name))
     if len(named) > 1:
         keys = ", ".join(group.key for group in named)
         raise KubestowError(f"{cluster.snapshot.name}: '{name}' matches {len(named)} groups: {keys}")
     return group_subject(cluster, named[0])
+
+
+def pod_subject(cluster: Cluster, i: int) -> Subject:
+    """Return pod i as a subject."""
+    return Subject(cluster, f"Pod {cluster.pods[i].key}", (i,), group_of(cluster, i))
 
 
 def group_subject(cluster: Cluster, group: Group) -> Subject:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -105,12 +106,12 @@ class Subject:
         """The groups whose rules bear on the pods."""
         return self.leaves if self.group is None else (self.group,)
 
-    @property
+    @cached_property
     def infos(self) -> tuple[PodInfo, ...]:
         """The pods."""
         return tuple(self.cluster.pods[i] for i in self.pods)
 
-    @property
+    @cached_property
     def keys(self) -> frozenset[str]:
         """Keys of the pods."""
         return frozenset(info.key for info in self.infos)

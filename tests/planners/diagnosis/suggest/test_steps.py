@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from fractions import Fraction
+from pkgutil import resolve_name
 
 import pytest
 import yaml
@@ -17,7 +18,10 @@ from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.extensions import Extensions
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of, suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
+from kubestow.planners.diagnosis.why import core
+from kubestow.reports.suggest import suggest_report
 from kubestow.solver.api import solve, solve_round
+from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 from kubestow.solver.options import SolveOptions
 
 OPTIONS = SolveOptions(workers=1, time_limit=60)
@@ -267,6 +271,42 @@ def test_where_no_time_is_left_nothing_is_claimed():
     hasty = replace(OPTIONS, time_limit=1e-6)
     [answer] = suggest(snapshot, ["p"], SuggestOptions(), hasty, changed_by).answers
     assert (answer.answer, answer.complete, answer.suggestions) == ("open", False, ())
+
+
+@pytest.mark.parametrize("limit", [1, 3, 8, 20])
+def test_no_expensive_step_starts_after_the_time_limit(monkeypatch, limit):
+    started = []
+
+    def taking_a_second(function):
+        def step(*args, **kwargs):
+            started.append(function.__name__)
+            return function(*args, **kwargs)
+
+        return step
+
+    for name in ("question.menu_of", "trial.placeable", "trial.solve_round", "blocking.placeable"):
+        path = f"kubestow.planners.diagnosis.suggest.{name}"
+        monkeypatch.setattr(path, taking_a_second(resolve_name(path)))
+    monkeypatch.setattr(core, "placeable", taking_a_second(core.placeable))
+    classes = [pod(f"p{k}").req(cpu=f"{1000 + k}m") for k in range(200)]
+    replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
+    snapshot = cluster(BIG.taint("dedicated"), *classes, *replicas)
+    with use_clock(lambda: float(len(started))):
+        document = suggest(snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit), changed_by)
+    assert len(started) == limit
+    examined = [answer for answer in document.answers if answer.menu]
+    assert any(answer.alike for answer in examined)
+    assert len(document.answers) == 201
+    assert {(answer.answer, answer.complete) for answer in document.answers if not answer.menu} == {
+        ("open", False)
+    }
+    assert any("raise --time-limit" in str(line) for line in suggest_report(document).renderables[1].summary)
+
+
+def test_core_search_starts_no_query_after_the_cutoff():
+    snapshot = replace(cluster(BIG.taint("dedicated"), P), asked=("default/p",))
+    with use_clock(lambda: 1.0), pytest.raises(OutOfTime):
+        core.CoreSearch(snapshot, [], OPTIONS, None, Deadline(1.0)).first(None)
 
 
 def test_missing_claim_is_answered_without_a_trial():
