@@ -12,6 +12,7 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
 from ..planners.certificates.certifier import certify
+from ..planners.comparison.sparing import time_to_spare_victims
 from ..planners.comparison.without_violations import with_alternative
 from ..planners.diagnosis.pending.summary import pending_causes, pending_summary
 from ..solver.failures import collected
@@ -85,7 +86,9 @@ def solve(
         require_writable(str(export_model))
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
-    solved = solve_round(cluster.snapshot, options, progress, **hooks(progress))
+    solved = solve_round(
+        cluster.snapshot, options, progress, follow_up=time_to_spare_victims, **hooks(progress)
+    )
     if export_model is not None and not solved.plan.stats.interrupted:
         content = exported(solved, options, export_tier, str(export_model))
         with output_file(str(export_model)) as file:

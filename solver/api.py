@@ -37,7 +37,7 @@ from .warm import COLD, WarmStart
 from .work import metered, metering
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ..framework.index.cluster import Cluster
     from ..framework.state.state import State
@@ -95,6 +95,7 @@ def solve_round(
     known: Outcome | None = None,
     after: SolvedRound | None = None,
     like: Cluster | None = None,
+    follow_up: Callable[[Cluster], float] | None = None,
 ) -> SolvedRound:
     """Solve a round as `solve` does, also returning the cluster and final state.
 
@@ -109,8 +110,11 @@ def solve_round(
         may change which optimal plan is returned.
     like : Cluster, optional
         A cluster with mostly the same pods, whose indexed pod data is reused.
+    follow_up : callable, optional
+        Returns the time to reserve for the caller's work on the plan, as a multiple of the time to build and
+        replay it.
     """
-    with _Round(snapshot, options, watch, waited, after, like, searching=True) as round_:
+    with _Round(snapshot, options, watch, waited, after, like, searching=True, follow_up=follow_up) as round_:
         return round_.optimal(progress, known)
 
 
@@ -157,9 +161,10 @@ def solve_both_rounds(
     waited: float = 0.0,
     known: Outcome | None = None,
     like: Cluster | None = None,
+    follow_up: Callable[[Cluster], float] | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
     """Solve a round as `solve_both` does, also returning the cluster and the final states."""
-    with _Round(snapshot, options, watch, waited, like=like, searching=True) as round_:
+    with _Round(snapshot, options, watch, waited, like=like, searching=True, follow_up=follow_up) as round_:
         greedy = _with_unmet(round_.greedy())
         return _with_unmet(round_.optimal(progress, known)), greedy
 
@@ -215,7 +220,10 @@ class _Round:
         like: Cluster | None = None,
         *,
         searching: bool = False,
+        follow_up: Callable[[Cluster], float] | None = None,
     ) -> None:
+        self._follow_up = follow_up
+        self._reserved_for_caller = 0.0
         self._options = options
         self._after = after
         self._listener = listener
@@ -311,7 +319,8 @@ class _Round:
         begin, interrupted, certificates = monotonic(), False, []
         with self._limited():
             limit, spent = self._options.time_limit, monotonic() - self._start
-            seconds = min(max(_CERTIFY_SECONDS, spent / 4), max(limit - spent, _CERTIFY_SHARE * limit))
+            remaining = limit - spent - self._reserved_for_caller
+            seconds = min(max(_CERTIFY_SECONDS, spent / 4), max(remaining, _CERTIFY_SHARE * limit))
             if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
                 return plan
             try:
@@ -387,9 +396,12 @@ class _Round:
         if monotonic() - self._start >= limit:
             return _INSTANT
         certifying = min(_CERTIFY_SHARE * limit, _CERTIFY_SECONDS) if self._options.certifier else 0.0
-        self._reserved = min(self._reserve(), _MAX_RESERVED_SHARE * limit)
-        polishing = min(_POLISH_SHARE * limit, self._reserved + self._spent.wall)
-        return limit - self._reserved - polishing - certifying
+        finishing = min(self._reserve(), _MAX_RESERVED_SHARE * limit)
+        if self._follow_up is not None:
+            self._reserved_for_caller = self._follow_up(self._cluster) * finishing
+        self._reserved = finishing + self._reserved_for_caller
+        polishing = min(_POLISH_SHARE * limit, finishing + self._spent.wall)
+        return max(limit - self._reserved - polishing - certifying, _INSTANT)
 
     def _reserve(self) -> float:
         """Estimate the seconds needed to build and replay a plan.

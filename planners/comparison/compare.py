@@ -10,6 +10,7 @@ from ...models.progress import unwatched
 from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both_rounds
 from .given import score_given
+from .sparing import time_to_spare_victims
 from .without_violations import with_alternative
 
 if TYPE_CHECKING:
@@ -52,7 +53,10 @@ def compare(
     options = options or SolveOptions()
     scored = None if given is None else score_given(snapshot, given, options)
     known = scored.outcome if scored and scored.outcome.admissible else None
-    best, baseline = solve_both_rounds(snapshot, options, progress, watch=watch, waited=waited, known=known)
+    follow_up = time_to_spare_victims if without_violations else None
+    best, baseline = solve_both_rounds(
+        snapshot, options, progress, watch=watch, waited=waited, known=known, follow_up=follow_up
+    )
     greedy = baseline.plan
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
         greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections import Counter
+from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
+from ...framework.rules.budgets import budgets, charged_budgets
+from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...solver.plans.apply import apply_moves, device_rejection, new_allocations
@@ -21,6 +24,30 @@ if TYPE_CHECKING:
     from ...framework.state.moves import Move
     from ...solver.plans.objective import ObjectiveVector
     from ...solver.plans.outcome import SolvedRound
+
+_RELATIVE_TIME: Final = 1.5
+"""The time reserved for up to three passes over the plan, relative to building and replaying it."""
+
+
+def time_to_spare_victims(cluster: Cluster) -> float:
+    """Return the relative time to reserve for `spare_violating_victims`; 0 if no PDB can be violated."""
+    return _RELATIVE_TIME if _may_violate_a_budget(cluster) else 0.0
+
+
+def _may_violate_a_budget(cluster: Cluster) -> bool:
+    """Whether some PDB covers more possible victims than it allows disruptions."""
+    pods, pdbs = cluster.pods, budgets(cluster)
+    highest = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
+    if not pdbs or highest is None or cluster.snapshot.limits.violations == 0:
+        return False
+    victims: Counter[int] = Counter()
+    for v in cluster.bound:
+        if not pods[v].terminating and min_preemptor_priority(cluster, v) <= highest:
+            for b in charged_budgets(cluster, v):
+                victims[b] += 1
+                if victims[b] > pdbs[b].allowed:
+                    return True
+    return False
 
 
 def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVector]:

@@ -46,7 +46,8 @@ def _alternative(
     """Return the best outcome found without violations, or None if its search is interrupted."""
     plan, cluster = solved.plan, solved.cluster
     seconds = options.time_limit - plan.stats.wall_seconds
-    if plan.status != "OPTIMAL" if options.work_limit else seconds < _MIN_SHARE * options.time_limit:
+    # After an unproven search, the remaining time is only the reserve for sparing victims.
+    if plan.status != "OPTIMAL" or (not options.work_limit and seconds < _MIN_SHARE * options.time_limit):
         spared, value = spare_violating_victims(solved)
         evictions = sum(not cluster.pods[victim].terminating for victim in spared.victims)
         return _summary(plan, value.tiers, len(spared.placed), evictions, proven=False)

@@ -1,5 +1,7 @@
 """The line that says what a plan gains by violating PodDisruptionBudgets."""
 
+from dataclasses import replace
+
 import pytest
 from support.generators.devices import small_mixed
 from support.generators.guards import tiny_guards
@@ -15,6 +17,8 @@ from kubestow.planners.comparison import without_violations
 from kubestow.planners.comparison.sparing import spare_violating_victims
 from kubestow.reports.html.reading import read_document
 from kubestow.solver.api import solve_greedy_round
+from kubestow.solver.deadline import use_clock
+from kubestow.solver.decomposition import search
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.replay import follow, inadmissible
 
@@ -57,6 +61,27 @@ def test_line_has_a_figure_without_a_second_search_once_the_time_limit_is_used_u
     )
     for command in (ks.solve, ks.compare):
         assert line in " ".join(str(command(VIOLATING, workers=1, time_limit=1e-6)).split())
+
+
+@pytest.mark.parametrize("command", [ks.solve, ks.compare])
+def test_time_is_reserved_only_if_a_pdb_can_be_violated(monkeypatch, command):
+    search_limits, search_round = [], search.search_round
+
+    def recording(cluster, candidate, options, *args, **kwargs):
+        search_limits.append(options.time_limit)
+        return search_round(cluster, candidate, options, *args, **kwargs)
+
+    def first_limit(instance, **options):
+        search_limits.clear()
+        with use_clock(lambda: 0.0):
+            command(instance, workers=1, time_limit=60, **options)
+        return search_limits[0]
+
+    monkeypatch.setattr(search, "search_round", recording)
+    monkeypatch.setattr("kubestow.solver.api._Round._reserve", lambda _: 4.0)
+    without_pdbs = first_limit(replace(ks.load(VIOLATING).snapshot, pod_disruption_budgets=()))
+    assert first_limit(VIOLATING, limits=EvictionLimits(violations=0)) == without_pdbs
+    assert first_limit(VIOLATING) == pytest.approx(without_pdbs - 6.0)
 
 
 def test_sparing_keeps_the_pods_that_need_no_violation():
