@@ -16,8 +16,10 @@ if TYPE_CHECKING:
     from ...solver.search.state import SearchState
     from .priced_model import PricedModel
 
-# The model omits the order and the rules of moves, so its solutions often fail. They get less time.
-_MOVES_SHARE: Final = 0.3
+# The weights of column generation, dives and the integer program. With moves, the model omits their order
+# and rules, so its solutions often fail.
+_SHARES: Final = 3.0, 2.5, 0.5
+_SHARES_WITH_MOVES: Final = 1.0, 0.2, 0.15
 
 
 class PricedSearch(RelaxedProblem):
@@ -33,8 +35,8 @@ class PricedSearch(RelaxedProblem):
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
-        share = 1.0 if self.state.problem.mobility is None else _MOVES_SHARE
-        return [ColumnGeneration(self, 1.0), Dive(self, 0.7 * share), IntegerProgram(self, 0.5 * share)]
+        columns, dive, integer = _SHARES if self.state.problem.mobility is None else _SHARES_WITH_MOVES
+        return [ColumnGeneration(self, columns), Dive(self, dive), IntegerProgram(self, integer)]
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
         """See `RelaxedProblem`."""

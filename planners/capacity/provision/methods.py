@@ -27,9 +27,12 @@ if TYPE_CHECKING:
 _LARGEST_SUPPLY: Final = 50_000
 # Pods up to which the first packing does not wait for the compiled kernel.
 _FEW_PODS: Final = 30
-# The share of the time limit for the first bound, and its least seconds.
+# The share of the time limit for the first bound, and its minimum seconds.
 _FIRST_BOUND: Final = 0.15
 _MIN_SECONDS: Final = 0.5
+# Shares of the rest of a turn: for the pods of one priority, and for the nodes while the price is open.
+_LEVEL_SHARE: Final = 0.4
+_NODES_SHARE: Final = 0.25
 
 
 class _PurchaseMethod(Method):
@@ -47,7 +50,7 @@ class AggregateBounds(_PurchaseMethod):
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
-        self._starts, self._turns, self._solved = starts, 0, False
+        self._starts, self._turns, self._solved = starts, 0, set[str]()
         self._priced: set[tuple[int, ...]] = set()
 
     @cached_property
@@ -60,7 +63,8 @@ class AggregateBounds(_PurchaseMethod):
 
     def applies(self, tier: int) -> bool:
         """Whether it is unsolved, or the price of an incomplete placement has yet to be bounded."""
-        return (not self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
+        goal = NODES if self.state.names[tier] == NODES else PRICE
+        return (goal not in self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has had no turn."""
@@ -72,34 +76,42 @@ class AggregateBounds(_PurchaseMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers, or the price of the best placement."""
-        state, levels, budget = self.state, self.state.supply.levels, max(deadline.remaining, _MIN_SECONDS)
+        state, seconds = self.state, deadline.remaining
         state.begin("aggregate relaxation bound")
-        relaxation, deadline = (
-            self._relaxation,
-            min(Deadline.after(budget), max(state.deadline, Deadline.after(_MIN_SECONDS))),
-        )
+        relaxation = self._relaxation  # building it does not count against the turn
+        deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
         if self._turns and self._needs_price_bound(tier):
             self._priced.add(state.costs[:tier])
             self._solve(PRICE, state.above(tier), deadline)
             return True
-        above = [(name, state.trivial_bound(name)) for name in levels]
-        price = self._solve(PRICE, above, deadline)
+        placed = [(name, state.trivial_bound(name)) for name in state.supply.levels]
+        price = self._solve(PRICE, placed, deadline)
         if price.used is None:  # not all pods fit
-            for k, name in enumerate(levels):
-                if any(state.gaps()[: k + 1]):
-                    bound = self._solve(name, above[:k], deadline.fraction(0.4)).bound
-                    above[k] = name, above[k][1] if bound is None else min(bound, above[k][1])
-                else:
-                    above[k] = state.above(k + 1)[k]
-            price = self._solve(PRICE, above, deadline)
-        result = price
+            placed = self._bound_placements(deadline)
+            price = self._solve(PRICE, placed, deadline)
+        used = price.used
         if price.is_exact and price.bound is not None:
-            result = self._solve(NODES, [*above, (PRICE, price.bound)], deadline)
-        used = result.used if result.is_exact and result.used is not None else price.used
+            share = 1.0 if state.names[tier] == NODES else _NODES_SHARE
+            nodes = self._solve(NODES, [*placed, (PRICE, price.bound)], deadline.fraction(share))
+            self._solved |= {PRICE, NODES} if nodes.is_exact else {PRICE}
+            used = nodes.used if nodes.is_exact and nodes.used is not None else used
+        elif price.is_exact:
+            self._solved |= {PRICE, NODES}
         if used is not None and (price.is_exact or not self._turns):
             self._starts.append(state.supply.empty(relaxation.purchase(used)))
-        self._turns, self._solved = self._turns + 1, result.is_exact
+        self._turns += 1
         return True
+
+    def _bound_placements(self, deadline: Deadline) -> list[tuple[str, int]]:
+        """Bound the placed pods of each priority, given the bounds above it."""
+        state, bounds = self.state, list[tuple[str, int]]()
+        for tier, name in enumerate(state.supply.levels):
+            bound = state.bound(name, [-value for _, value in bounds])
+            if any(state.gaps()[: tier + 1]):
+                optimum = self._solve(name, bounds, deadline.fraction(_LEVEL_SHARE))
+                bound = bound if optimum.bound is None else min(bound, optimum.bound)
+            bounds.append((name, bound))
+        return bounds
 
     def _solve(self, name: str, above: Sequence[tuple[str, int]], deadline: Deadline) -> Optimum:
         optimum = self._relaxation.solve(name, above, self.state.options, deadline)
@@ -112,7 +124,7 @@ class NodeExchange(_PurchaseMethod):
     """Local search: pack the purchases in `starts`, and exchange the nodes of the best."""
 
     name = "local search"
-    share = 6.0
+    share = 3.0
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
