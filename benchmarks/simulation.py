@@ -65,7 +65,7 @@ def measure(nodes: int, pods: int, changes: int) -> dict[str, Any]:
         "cpu": used,
         "rate": HOUR / SECOND / used,
         "bound": len(record.waits),
-        "rebuilds": run.world.follower.rebuilds,
+        "rebuilds": run.world.index.rebuilds,
     }
 
 

@@ -16,11 +16,11 @@ from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, Priority
 
 M = TypeVar("M", bound=KubeModel)
 
-_MOST_SPECS: Final = 1024
+_MAX_CACHED_SPECS: Final = 1024
 
 
 @dataclass(frozen=True, slots=True)
-class _Admitted:
+class _AdmittedPod:
     """A pod whose specification others share, and the same pod as it is stored."""
 
     source: Pod
@@ -45,23 +45,23 @@ class Admission:
         self, name: str, gates: FeatureGates, objects: ObjectStore, now: Callable[[], datetime]
     ) -> None:
         self._name = name
-        self._groups = gates.enabled("GenericWorkload")
+        self._groups_enabled = gates.enabled("GenericWorkload")
         self._objects = objects
         self._now = now
         self._classes: PriorityClasses | None = None
-        self._uids = 0
-        self._known: dict[int, _Admitted] = {}
-        self._blanks: dict[int, _Admitted] = {}
+        self._uid_count = 0
+        self._by_spec: dict[int, _AdmittedPod] = {}
+        self._prototypes: dict[int, _AdmittedPod] = {}
 
     def forget_classes(self) -> None:
         """Record that a PriorityClass was added, changed or deleted."""
         self._classes = None
-        self._blanks.clear()
+        self._prototypes.clear()
 
     def _priorities(self) -> PriorityClasses:
         if self._classes is None:
             self._classes = PriorityClasses(self._objects.all(PriorityClass))
-            self._known.clear()
+            self._by_spec.clear()
         return self._classes
 
     def group(self, item: PodGroup) -> PodGroup:
@@ -80,7 +80,7 @@ class Admission:
         InputError
             If it names a group of v1alpha1.
         """
-        known = self._admitted(pod)
+        admitted = self._admitted(pod)
         meta = dict(meta or {})
         metadata = pod.metadata
         if not metadata.uid:
@@ -89,10 +89,10 @@ class Admission:
         if metadata.creation_timestamp is None:
             meta["creation_timestamp"] = self._now()
         update: dict[str, Any] = {"metadata": metadata.model_copy(update=meta)} if meta else {}
-        if known.source is not pod:
-            update |= {"spec": known.stored.spec}
+        if admitted.source is not pod:
+            update |= {"spec": admitted.stored.spec}
             return pod.model_copy(update=update)
-        return known.stored.model_copy(update=update)
+        return admitted.stored.model_copy(update=update)
 
     def arrival(self, template: Pod, name: str, key: str, annotations: dict[str, str]) -> Pod:
         """Return a new pod like a template as it is stored.
@@ -110,58 +110,58 @@ class Admission:
         InputError
             As for `pod`.
         """
-        blank = self._blanks.get(id(template))
-        if blank is None:
-            blank = self._blank(template)
+        prototype = self._prototypes.get(id(template))
+        if prototype is None:
+            prototype = self._prototype(template)
         meta: dict[str, Any] = {"name": name, "annotations": annotations}
         if not template.metadata.uid:
             meta["uid"] = self._uid(key)
         if template.metadata.creation_timestamp is None:
             meta["creation_timestamp"] = self._now()
-        stored = blank.stored
+        stored = prototype.stored
         metadata = stored.metadata.model_copy(update=meta)
         vars(metadata)["key"] = key  # which would be put together again
         return stored.model_copy(update={"metadata": metadata})
 
-    def _blank(self, template: Pod) -> _Admitted:
+    def _prototype(self, template: Pod) -> _AdmittedPod:
         """Return the fields that all pods of a template share."""
-        known = self._admitted(template)
-        stored = known.stored
-        if known.source is not template:
+        admitted = self._admitted(template)
+        stored = admitted.stored
+        if admitted.source is not template:
             stored = template.model_copy(update={"spec": stored.spec})
         # Marking these fields as set in advance lets all pods share one set of field names.
         meta = _with_fields_set(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
         status = _with_fields_set(stored.status, ("conditions", "phase", "start_time"))
         stored = stored.model_copy(update={"metadata": meta, "status": status})
-        if len(self._blanks) >= _MOST_SPECS:
-            self._blanks.clear()
-        found = self._blanks[id(template)] = _Admitted(template, stored)
-        return found
+        if len(self._prototypes) >= _MAX_CACHED_SPECS:
+            self._prototypes.clear()
+        entry = self._prototypes[id(template)] = _AdmittedPod(template, stored)
+        return entry
 
     def _uid(self, key: str) -> str:
         """Return a uid that no other pod has."""
-        self._uids += 1
-        return f"{key}#{self._uids}"
+        self._uid_count += 1
+        return f"{key}#{self._uid_count}"
 
-    def _admitted(self, pod: Pod) -> _Admitted:
+    def _admitted(self, pod: Pod) -> _AdmittedPod:
         """Return the first pod with a pod's specification, as submitted and as stored.
 
         Pods of one template share its specification and the values derived from it, so their equivalence is
         cheap to detect.
         """
-        if self._groups and _is_old(pod):
+        if self._groups_enabled and _uses_v1alpha1_group(pod):
             advice = "name a PodGroup in spec.schedulingGroup, or schedule members one by one "
             advice += "with --feature-gates GenericWorkload=false"
             text = f"groups of v1alpha1 are not simulated; {advice}"
             raise InputError(self._name, f"Pod {pod.key}", "spec.workloadRef", text)
         classes = self._priorities()
-        known = self._known.get(id(pod.spec))
-        if known is None:
-            if len(self._known) >= _MOST_SPECS:
-                self._known.clear()
+        admitted = self._by_spec.get(id(pod.spec))
+        if admitted is None:
+            if len(self._by_spec) >= _MAX_CACHED_SPECS:
+                self._by_spec.clear()
             stored = pod.model_copy(update={"spec": admit(pod, classes, self._name).spec})
-            known = self._known[id(pod.spec)] = _Admitted(pod, stored)
-        return known
+            admitted = self._by_spec[id(pod.spec)] = _AdmittedPod(pod, stored)
+        return admitted
 
 
 def _with_fields_set(part: M, names: Iterable[str]) -> M:
@@ -169,7 +169,7 @@ def _with_fields_set(part: M, names: Iterable[str]) -> M:
     return part.model_copy(update={name: getattr(part, name) for name in names})
 
 
-def _is_old(pod: Pod) -> bool:
+def _uses_v1alpha1_group(pod: Pod) -> bool:
     """Whether a pod names a replica of a Workload's group: its members meet in Permit, not in a cycle."""
     name = group_name(pod)
     return name is not None and bool(name.workload)

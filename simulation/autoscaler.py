@@ -35,7 +35,7 @@ GROUP_LABEL = "simulate.kubestow/node-group"
 
 
 @dataclass(slots=True)
-class _Group:
+class _NodeGroupState:
     """A node group now.
 
     Attributes
@@ -48,30 +48,30 @@ class _Group:
 
     settings: NodeGroup
     sold_out: bool
-    wait: int
+    next_backoff: int
     factory: NodeFactory
-    made: int = 0
-    until: int = 0
-    coming: dict[str, Node] = field(default_factory=dict)
-    there: dict[str, None] = field(default_factory=dict)
+    created: int = 0
+    backoff_end: int = 0
+    ordered: dict[str, Node] = field(default_factory=dict)
+    ready: dict[str, None] = field(default_factory=dict)
     empty_since: dict[str, int] = field(default_factory=dict)
 
     @property
     def size(self) -> int:
-        return len(self.coming) + len(self.there)
+        return len(self.ordered) + len(self.ready)
 
     def next_node(self, number: int) -> Node:
-        name = f"{self.settings.name}-{self.made + number}"
+        name = f"{self.settings.name}-{self.created + number}"
         node = self.factory.create(name)
         labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
         return node.model_copy(update={"metadata": node.metadata.model_copy(update={"labels": labels})})
 
 
 @dataclass(frozen=True, slots=True)
-class _Option:
+class _ScaleUpOption:
     """A node group's scale-up option: the number of new nodes, their pods, and the unused capacity."""
 
-    group: _Group
+    group: _NodeGroupState
     nodes: int
     pods: tuple[int, ...]
     waste: float
@@ -101,7 +101,7 @@ class Autoscaler:
         snapshot = world.scenario.snapshot
         self._node_pods = NodePods(snapshot, snapshot)
         self._groups = {
-            group.name: _Group(
+            group.name: _NodeGroupState(
                 group, group.sold_out, settings.backoff, NodeFactory(group.template, snapshot.nodes)
             )
             for group in settings.groups
@@ -112,15 +112,15 @@ class Autoscaler:
         for group in self._groups.values():
             for _ in range(group.settings.least):
                 node = group.next_node(0)
-                group.made += 1
-                group.there[node.name] = None
-                self._join(node)
+                group.created += 1
+                group.ready[node.name] = None
+                self._add_node(node)
         self._world.agenda.after(self._settings.scan, self._scan, EARLY)
 
     def _static_pods(self, node: Node) -> Iterator[Pod]:
         return self._node_pods.static(node, self._groups[node.metadata.labels[GROUP_LABEL]].factory.peers)
 
-    def _join(self, node: Node) -> None:
+    def _add_node(self, node: Node) -> None:
         self._world.put(node)
         for pod in self._static_pods(node):
             self._world.put(with_spec(pod, node_name=node.name))
@@ -133,14 +133,14 @@ class Autoscaler:
 
     def _scan(self) -> None:
         self._world.agenda.after(self._settings.scan, self._scan, EARLY)
-        waiting = self._waiting()
-        if waiting:
-            self._scale_up(waiting)
+        pending = self._unschedulable_pods()
+        if pending:
+            self._scale_up(pending)
         if self._settings.unneeded:
             self._scale_down()
 
-    def _waiting(self) -> list[Pod]:
-        found = []
+    def _unschedulable_pods(self) -> list[Pod]:
+        pods = []
         for item in (*self._world.queue.unschedulable, *self._world.queue.backoff, *self._world.queue.active):
             pod = self._world.pod(item.key, item.uid)
             scheduled = pod.condition("PodScheduled") if pod is not None else None
@@ -151,69 +151,78 @@ class Autoscaler:
                 and (scheduled.status, scheduled.reason) == ("False", "Unschedulable")
                 and not pod.status.nominated_node_name
             ):
-                found.append(pod)
-        return sorted(found, key=lambda pod: (-pod.priority, pod.key))
+                pods.append(pod)
+        return sorted(pods, key=lambda pod: (-pod.priority, pod.key))
 
-    def _scale_up(self, waiting: Sequence[Pod]) -> None:
+    def _scale_up(self, pending: Sequence[Pod]) -> None:
         world = self._world
-        cluster, state = world.follower.look()
-        coming = tuple(node for group in self._groups.values() for node in group.coming.values())
-        base, placed = self._extended(cluster, state, coming)
-        left = first_fit(
-            base, placed, [world.follower.number(pod.key) for pod in waiting], range(base.n_nodes)
+        cluster, state = world.index.current()
+        ordered = tuple(node for group in self._groups.values() for node in group.ordered.values())
+        trial_cluster, trial_state = self._extended(cluster, state, ordered)
+        unplaced = first_fit(
+            trial_cluster,
+            trial_state,
+            [world.index.index_of(pod.key) for pod in pending],
+            range(trial_cluster.n_nodes),
         )
-        if not left:
+        if not unplaced:
             return
         helped: set[int] = set()
-        rest = left
-        while rest:
+        remaining = unplaced
+        while remaining:
             options = [
                 option
                 for group in self._groups.values()
-                if world.clock.now >= group.until and group.size < group.settings.most
-                if (option := self._try(group, base, placed, rest)) is not None
+                if world.clock.now >= group.backoff_end and group.size < group.settings.most
+                if (option := self._estimate(group, trial_cluster, trial_state, remaining)) is not None
             ]
             if not options:
                 break
             chosen = self._choose(options)
             self._order(chosen)
             helped.update(chosen.pods)
-            more = tuple(node for group in self._groups.values() for node in group.coming.values())
-            base, placed = self._extended(cluster, state, more)
-            numbers = [world.follower.number(pod.key) for pod in waiting]
-            rest = [i for i in first_fit(base, placed, numbers, range(base.n_nodes)) if i not in helped]
-        for i in left:
-            pod = world.pod(world.follower.key(i))
+            ordered_now = tuple(node for group in self._groups.values() for node in group.ordered.values())
+            trial_cluster, trial_state = self._extended(cluster, state, ordered_now)
+            numbers = [world.index.index_of(pod.key) for pod in pending]
+            remaining = [
+                i
+                for i in first_fit(trial_cluster, trial_state, numbers, range(trial_cluster.n_nodes))
+                if i not in helped
+            ]
+        for i in unplaced:
+            pod = world.pod(world.index.key(i))
             if pod is not None:
                 condition = Condition(type=IN_PROGRESS, status="True" if i in helped else "False")
                 world.edit(pod, conditions=[condition])
 
-    def _try(
-        self, group: _Group, cluster: LiveCluster, state: LiveState, pods: Sequence[int]
-    ) -> _Option | None:
+    def _estimate(
+        self, group: _NodeGroupState, cluster: LiveCluster, state: LiveState, pods: Sequence[int]
+    ) -> _ScaleUpOption | None:
         """Fill new nodes of a group one after another as long as each takes a pod."""
-        rest = list(pods)
+        remaining = list(pods)
         added: tuple[Node, ...] = ()
-        taken: list[int] = []
-        now, placed = cluster, state
-        while rest and group.size + len(added) < group.settings.most:
+        placed_pods: list[int] = []
+        trial_cluster, trial_state = cluster, state
+        while remaining and group.size + len(added) < group.settings.most:
             added = (*added, group.next_node(len(added)))
-            now, placed = self._extended(now, placed, added[-1:])
-            left = first_fit(now, placed, rest, [now.n_nodes - 1])
-            if len(left) == len(rest):
+            trial_cluster, trial_state = self._extended(trial_cluster, trial_state, added[-1:])
+            unplaced = first_fit(trial_cluster, trial_state, remaining, [trial_cluster.n_nodes - 1])
+            if len(unplaced) == len(remaining):
                 added = added[:-1]
                 break
-            taken += [i for i in rest if i not in left]
-            rest = left
-        if not taken:
+            placed_pods += [i for i in remaining if i not in unplaced]
+            remaining = unplaced
+        if not placed_pods:
             return None
-        return _Option(group, len(added), tuple(taken), waste(now, placed, {n.name for n in added}))
+        return _ScaleUpOption(
+            group, len(added), tuple(placed_pods), waste(trial_cluster, trial_state, {n.name for n in added})
+        )
 
-    def _choose(self, options: list[_Option]) -> _Option:
+    def _choose(self, options: list[_ScaleUpOption]) -> _ScaleUpOption:
         if self._settings.expander == "random":
             return self._random.choice(options)
 
-        def order(option: _Option) -> tuple[float, float, str]:
+        def order(option: _ScaleUpOption) -> tuple[float, float, str]:
             cost = option.price / len(option.pods)
             first = cost if self._settings.expander == "price" else option.waste
             return (first, -len(option.pods), option.group.settings.name)
@@ -227,50 +236,50 @@ class Autoscaler:
 
         The new nodes already hold their DaemonSet pods, whose requests are unavailable to other pods.
         """
-        more = cluster.fork()
-        placed = state.fork(more)
+        trial_cluster = cluster.fork()
+        trial_state = state.fork(trial_cluster)
         if nodes:
-            more.set_nodes((*cluster.nodes, *nodes))
+            trial_cluster.set_nodes((*cluster.nodes, *nodes))
             sources = np.concatenate(
                 [np.arange(cluster.n_nodes, dtype=np.int64), np.full(len(nodes), -1, dtype=np.int64)]
             )
-            placed.renumber(sources)
+            trial_state.renumber(sources)
         for n, node in enumerate(nodes, start=cluster.n_nodes):
             for daemon in (*self._daemons.of(node), *self._static_pods(node)):
-                more.take(n, pod_requests(daemon))
-        return more, placed
+                trial_cluster.reserve(n, pod_requests(daemon))
+        return trial_cluster, trial_state
 
     # -- the cloud ------------------------------------------------------------
 
-    def _order(self, option: _Option) -> None:
+    def _order(self, option: _ScaleUpOption) -> None:
         world, group = self._world, option.group
         nodes = [group.next_node(k) for k in range(option.nodes)]
-        group.made += option.nodes
-        group.coming.update((node.name, node) for node in nodes)
+        group.created += option.nodes
+        group.ordered.update((node.name, node) for node in nodes)
         world.record.write(
             "ScaleUp",
             group=group.settings.name,
             nodes=option.nodes,
-            pods=[world.follower.key(i) for i in option.pods],
+            pods=[world.index.key(i) for i in option.pods],
         )
         if group.sold_out:
-            world.agenda.after(group.settings.refusal, lambda: self._refused(group, nodes))
+            world.agenda.after(group.settings.refusal, lambda: self._on_stockout(group, nodes))
         else:
             for node in nodes:
-                world.agenda.after(group.settings.provisioning, partial(self._arrived, group, node))
+                world.agenda.after(group.settings.provisioning, partial(self._on_node_ready, group, node))
 
-    def _refused(self, group: _Group, nodes: Sequence[Node]) -> None:
+    def _on_stockout(self, group: _NodeGroupState, nodes: Sequence[Node]) -> None:
         for node in nodes:
-            group.coming.pop(node.name, None)
-        group.until = self._world.clock.now + group.wait
-        group.wait = min(group.wait * 2, self._settings.longest_backoff)
-        self._world.record.write("StockOut", group=group.settings.name, until=group.until / 1e9)
+            group.ordered.pop(node.name, None)
+        group.backoff_end = self._world.clock.now + group.next_backoff
+        group.next_backoff = min(group.next_backoff * 2, self._settings.longest_backoff)
+        self._world.record.write("StockOut", group=group.settings.name, until=group.backoff_end / 1e9)
 
-    def _arrived(self, group: _Group, node: Node) -> None:
-        if group.coming.pop(node.name, None) is not None:
-            group.there[node.name] = None
-            group.wait = self._settings.backoff
-            self._join(node)
+    def _on_node_ready(self, group: _NodeGroupState, node: Node) -> None:
+        if group.ordered.pop(node.name, None) is not None:
+            group.ready[node.name] = None
+            group.next_backoff = self._settings.backoff
+            self._add_node(node)
 
     # -- fewer nodes ------------------------------------------------------------
 
@@ -278,19 +287,19 @@ class Autoscaler:
         """Remove nodes that have been empty for long."""
         world = self._world
         for group in self._groups.values():
-            for name in list(group.there):
+            for name in list(group.ready):
                 node = world.node(name)
                 if node is None:
-                    del group.there[name]
+                    del group.ready[name]
                     continue
-                there = world.objects.pods_on(name).values()
+                node_pods = world.objects.pods_on(name).values()
                 if not all(
-                    is_daemon(pod) or is_mirror(pod) for pod in there
+                    is_daemon(pod) or is_mirror(pod) for pod in node_pods
                 ) or world.queue.nominator.pods_on(name):
                     group.empty_since.pop(name, None)
                     continue
                 since = group.empty_since.setdefault(name, world.clock.now)
                 if world.clock.now - since >= self._settings.unneeded and group.size > group.settings.least:
-                    del group.there[name], group.empty_since[name]
+                    del group.ready[name], group.empty_since[name]
                     world.record.write("ScaleDown", group=group.settings.name, node=name)
                     world.change(node, None)

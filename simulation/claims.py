@@ -37,22 +37,22 @@ class ClaimController:
         if not isinstance(item, Pod) or not item.spec.resource_claims:
             return
         if old is None:
-            self._world.agenda.after(0, lambda: self._make(item.key), LATE)
+            self._world.agenda.after(0, lambda: self._create_claims(item.key), LATE)
         elif new is None or (isinstance(new, Pod) and new.is_terminal):
             self._release(item)
 
-    def _make(self, key: str) -> None:
+    def _create_claims(self, key: str) -> None:
         """Create the claims of a pod from their templates."""
         pod = self._world.pod(key)
         if pod is None:
             return
         group = self._group(pod)
         shared = group.spec.resource_claims if group else ()
-        if group and (made := self._create(group, shared)) != group.status.resource_claim_statuses:
-            status = group.status.model_copy(update={"resource_claim_statuses": made})
+        if group and (statuses := self._create(group, shared)) != group.status.resource_claim_statuses:
+            status = group.status.model_copy(update={"resource_claim_statuses": statuses})
             self._world.change(group, group.model_copy(update={"status": status}))
-        own = (entry for entry in pod.spec.resource_claims if entry not in shared)
-        self._world.edit(pod, resource_claim_statuses=self._create(pod, own))
+        pod_entries = (entry for entry in pod.spec.resource_claims if entry not in shared)
+        self._world.edit(pod, resource_claim_statuses=self._create(pod, pod_entries))
 
     def _group(self, pod: Pod) -> PodGroup | None:
         """Return a pod's group, if groups can have claims."""
@@ -80,9 +80,9 @@ class ClaimController:
         claim = self._world.objects.get(ResourceClaim, key)
         if claim is None:
             return False
-        written = AllocationResult.model_validate({"devices": {"results": allocation.document()}})
-        written = written.model_copy(update={"node_selector": allocation.selector})
-        status = claim.status.model_copy(update={"allocation": written})
+        result = AllocationResult.model_validate({"devices": {"results": allocation.document()}})
+        result = result.model_copy(update={"node_selector": allocation.selector})
+        status = claim.status.model_copy(update={"allocation": result})
         self._world.change(claim, claim.model_copy(update={"status": status}))
         return True
 
@@ -94,8 +94,10 @@ class ClaimController:
 
     def reserve(self, pod: Pod, allocations: Mapping[str, Allocation]) -> None:
         """Allocate claims for a pod that is about to be bound, and reserve all its claims for it."""
-        kept = {key: found for key, found in allocations.items() if not self.allocate(key, found)}
-        self._world.follower.bring(pod.key, kept)
+        without_claim = {
+            key: allocation for key, allocation in allocations.items() if not self.allocate(key, allocation)
+        }
+        self._world.index.set_allocations(pod.key, without_claim)
         reference = ResourceClaimConsumerReference(resource="pods", name=pod.name, uid=pod.metadata.uid)
         for claim in self.of(pod):
             if reference not in claim.status.reserved_for:
@@ -121,8 +123,8 @@ class ClaimController:
                 for item in group.status.resource_claim_statuses
                 if item.name in shared
             ]
-        found = (self._world.objects.get(ResourceClaim, f"{pod.namespace}/{name}") for name in names if name)
-        return [claim for claim in found if claim is not None]
+        claims = (self._world.objects.get(ResourceClaim, f"{pod.namespace}/{name}") for name in names if name)
+        return [claim for claim in claims if claim is not None]
 
     def _release(self, pod: Pod) -> None:
         """Delete a pod's own claims, and deallocate others that no pod needs any more."""
@@ -130,8 +132,8 @@ class ClaimController:
             owner = claim.metadata.controller
             if owner is not None and (owner.kind, owner.uid) == ("Pod", pod.metadata.uid):
                 self.deallocate(claim.key)
-                left = self._world.objects.get(ResourceClaim, claim.key)
-                self._world.change(left, None)
+                current = self._world.objects.get(ResourceClaim, claim.key)
+                self._world.change(current, None)
                 continue
             reserved = tuple(r for r in claim.status.reserved_for if r.uid != pod.metadata.uid)
             if reserved == claim.status.reserved_for:

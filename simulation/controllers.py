@@ -18,7 +18,7 @@ from ..models.lifecycle.rollouts import new_replica_set, rollout_limits, templat
 from ..models.lifecycle.surplus import deletion_rank, ordinal_of
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import Key, Offspring
+from .offspring import OwnedPods, WorkloadKey
 from .pod_groups import PodGroups
 from .world import World
 
@@ -47,16 +47,16 @@ class Controllers:
         self._world = world
         self._pod_groups = pod_groups
         self._disruptions = disruptions
-        self._offspring = Offspring(world, _KINDS)
-        self._sets: dict[str, dict[str, None]] = {}
-        self._succeeded: Counter[Key] = Counter()
-        self._done_indexes: dict[Key, set[str]] = {}
-        self._dirty: dict[Key, None] = {}
+        self._owned_pods = OwnedPods(world, _KINDS)
+        self._replica_sets: dict[str, dict[str, None]] = {}
+        self._succeeded: Counter[WorkloadKey] = Counter()
+        self._done_indexes: dict[WorkloadKey, set[str]] = {}
+        self._dirty: dict[WorkloadKey, None] = {}
         self._scheduled = False
-        self._rejected: dict[Key, None] = {}
-        self._evicted: Counter[Key] = Counter()
-        self._failed: set[Key] = set()
-        self._admitted: set[Key] = set()
+        self._rejected: dict[WorkloadKey, None] = {}
+        self._evicted: Counter[WorkloadKey] = Counter()
+        self._failed: set[WorkloadKey] = set()
+        self._admitted: set[WorkloadKey] = set()
         disruptions.on_eviction = self._count_eviction
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, *_KINDS)
@@ -66,59 +66,59 @@ class Controllers:
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         item = new if new is not None else old
         if isinstance(item, Pod):
-            key = self._offspring.parent(item)
+            key = self._owned_pods.parent(item)
             if key is not None:
                 self._pod_changed(key, old, new)
-                self._touch(key)
+                self._enqueue(key)
                 if key[0] == "ReplicaSet":
-                    self._touch_deployment(key[1])
+                    self._enqueue_deployment(key[1])
         elif item is not None and item.kind in _KINDS:
             if new is None:
-                self._offspring.deleted(item)
-            if isinstance(item, ReplicaSet) and (parent := self._offspring.parent(item)) is not None:
-                sets = self._sets.setdefault(parent[1], {})
+                self._owned_pods.deleted(item)
+            if isinstance(item, ReplicaSet) and (parent := self._owned_pods.parent(item)) is not None:
+                sets = self._replica_sets.setdefault(parent[1], {})
                 if new is None:
                     sets.pop(item.key, None)
                 else:
                     sets[item.key] = None
-                self._touch(parent)
-            self._touch((item.kind, item.key))
+                self._enqueue(parent)
+            self._enqueue((item.kind, item.key))
 
-    def _touch_deployment(self, key: str) -> None:
+    def _enqueue_deployment(self, key: str) -> None:
         """Reconcile the Deployment of a ReplicaSet, if it has one: a rollout waits for pods."""
         item = self._world.objects.get(ReplicaSet, key)
-        parent = self._offspring.parent(item) if item is not None else None
+        parent = self._owned_pods.parent(item) if item is not None else None
         if parent is not None:
-            self._touch(parent)
+            self._enqueue(parent)
 
-    def _pod_changed(self, key: Key, old: KubeObject | None, new: KubeObject | None) -> None:
-        self._offspring.follow(key, old, new)
-        finished = isinstance(old, Pod) and not old.is_terminal
-        if key[0] == "Job" and isinstance(new, Pod) and finished and new.status.phase == "Succeeded":
+    def _pod_changed(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
+        self._owned_pods.record_change(key, old, new)
+        was_active = isinstance(old, Pod) and not old.is_terminal
+        if key[0] == "Job" and isinstance(new, Pod) and was_active and new.status.phase == "Succeeded":
             self._succeeded[key] += 1
             self._done_indexes.setdefault(key, set()).add(new.metadata.annotations.get(COMPLETION_INDEX, ""))
 
     def _count_eviction(self, pod: Pod) -> None:
         """Fail a Job that has run out of retries."""
-        key = self._offspring.parent(pod)
+        key = self._owned_pods.parent(pod)
         if key and key[0] == "Job" and (job := self._world.objects.get(Job, key[1])):
             self._evicted[key] += 1
-            if (left := retries_left(job, pod)) is not None and self._evicted[key] > left:
+            if (retries := retries_left(job, pod)) is not None and self._evicted[key] > retries:
                 self._failed.add(key)
                 self._world.record.note(f"Job {job.key} fails: evictions have used up its retries")
 
     def _retry_later(self, item: Workload) -> None:
         """Reconcile a workload again after admission rejected one of its pods."""
         if not self._rejected:
-            self._world.agenda.after(self._world.pace.retry, self._retry, LATE)
+            self._world.agenda.after(self._world.delays.retry, self._retry, LATE)
         self._rejected[item.kind, item.key] = None
 
     def _retry(self) -> None:
         rejected, self._rejected = self._rejected, {}
         for key in rejected:
-            self._touch(key)
+            self._enqueue(key)
 
-    def _touch(self, key: Key) -> None:
+    def _enqueue(self, key: WorkloadKey) -> None:
         self._dirty[key] = None
         if not self._scheduled:
             self._scheduled = True
@@ -130,7 +130,7 @@ class Controllers:
         for kind, key in dirty:
             item = self._world.objects.get(_KINDS[kind], key)
             if item is None:
-                for pod in self._offspring.orphans((kind, key)):
+                for pod in self._owned_pods.orphans((kind, key)):
                     self._disruptions.delete(pod)
             elif isinstance(item, Deployment):
                 self._deployment(item)
@@ -144,9 +144,9 @@ class Controllers:
     # -- kinds ------------------------------------------------------------
 
     def _replica_set(self, item: ReplicaSet) -> None:
-        active = self._offspring.active(item)
+        active = self._owned_pods.active(item)
         for _ in range(item.spec.replicas - len(active)):
-            if not self._offspring.create(item, item.spec.template, self._offspring.next_name(item)):
+            if not self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item)):
                 self._retry_later(item)
                 return
         surplus = len(active) - item.spec.replicas
@@ -160,25 +160,28 @@ class Controllers:
         revision = template_hash(spec.template)
         name = f"{item.name}-{revision}"
         sets = [
-            found
-            for key in self._sets.get(item.key, ())
-            if (found := world.objects.get(ReplicaSet, key)) is not None
+            stored
+            for key in self._replica_sets.get(item.key, ())
+            if (stored := world.objects.get(ReplicaSet, key)) is not None
         ]
-        newest = next((each for each in sets if each.spec.template.spec == spec.template.spec), None)
-        newest = newest or next((each for each in sets if each.name == name), None)
-        others = [each for each in sets if each is not newest]
+        newest = next(
+            (replica_set for replica_set in sets if replica_set.spec.template.spec == spec.template.spec),
+            None,
+        )
+        newest = newest or next((replica_set for replica_set in sets if replica_set.name == name), None)
+        others = [replica_set for replica_set in sets if replica_set is not newest]
         if newest is None:
-            newest = new_replica_set(item, revision, 0 if self._sets.get(item.key) else spec.replicas)
+            newest = new_replica_set(item, revision, 0 if self._replica_sets.get(item.key) else spec.replicas)
             world.put(newest)
         if item.spec.paused:
             return
         surge, unavailable = rollout_limits(item, spec.replicas)
-        total = newest.spec.replicas + sum(each.spec.replicas for each in others)
+        total = newest.spec.replicas + sum(replica_set.spec.replicas for replica_set in others)
         if spec.strategy.type == "Recreate":
-            left = any(self._offspring.pods(each) for each in others)
-            for each in others:
-                self._resize(each, 0)
-            self._resize(newest, newest.spec.replicas if left else spec.replicas)
+            has_old_pods = any(self._owned_pods.pods(replica_set) for replica_set in others)
+            for replica_set in others:
+                self._resize(replica_set, 0)
+            self._resize(newest, newest.spec.replicas if has_old_pods else spec.replicas)
             return
         if newest.spec.replicas > spec.replicas:
             self._resize(newest, spec.replicas)
@@ -186,20 +189,20 @@ class Controllers:
             allowed_surge = spec.replicas + surge - total
             if allowed_surge > 0:
                 self._resize(newest, min(spec.replicas, newest.spec.replicas + allowed_surge))
-        available = sum(self._available(each) for each in (newest, *others))
-        spare = available - (spec.replicas - unavailable)
-        for each in others:
+        available = sum(self._available(replica_set) for replica_set in (newest, *others))
+        removable = available - (spec.replicas - unavailable)
+        for replica_set in others:
             # Unavailable pods are no loss.
-            broken = max(0, each.spec.replicas - self._available(each))
-            cut = min(each.spec.replicas, broken + max(0, spare))
-            spare -= max(0, cut - broken)
-            if cut > 0:
-                self._resize(each, each.spec.replicas - cut)
+            unready = max(0, replica_set.spec.replicas - self._available(replica_set))
+            scale_down = min(replica_set.spec.replicas, unready + max(0, removable))
+            removable -= max(0, scale_down - unready)
+            if scale_down > 0:
+                self._resize(replica_set, replica_set.spec.replicas - scale_down)
 
     def _available(self, item: ReplicaSet) -> int:
         running = (None, "Running")
         return sum(
-            bool(pod.spec.node_name) and pod.status.phase in running for pod in self._offspring.active(item)
+            bool(pod.spec.node_name) and pod.status.phase in running for pod in self._owned_pods.active(item)
         )
 
     def _resize(self, item: ReplicaSet, replicas: int) -> None:
@@ -219,44 +222,48 @@ class Controllers:
                     "apps.kubernetes.io/pod-index": str(ordinal),
                     "statefulset.kubernetes.io/pod-name": name,
                 }
-                if not self._offspring.create(item, item.spec.template, name, labels):
+                if not self._owned_pods.create(item, item.spec.template, name, labels):
                     self._retry_later(item)
                     return
             if in_order and (pod is None or pod.is_terminating or pod.status.phase not in (None, "Running")):
                 return
-        surplus = [p for p in self._offspring.active(item) if ordinal_of(p) >= last]
+        surplus = [p for p in self._owned_pods.active(item) if ordinal_of(p) >= last]
         for pod in sorted(surplus, key=ordinal_of, reverse=True)[: 1 if in_order else None]:
             self._disruptions.delete(pod)
 
     def _job(self, item: Job) -> None:
         key, spec = (item.kind, item.key), item.spec
-        active = self._offspring.active(item)
+        active = self._owned_pods.active(item)
         parallelism = 1 if spec.parallelism is None else spec.parallelism
         done = self._succeeded[key]
         if spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
             self._admitted.add(key)  # Kueue resumes it
         if (spec.suspend and key not in self._admitted) or key in self._failed:
-            wanted = 0
+            desired = 0
         elif spec.completions is None and spec.parallelism is not None:
-            wanted = len(active) if done else parallelism
+            desired = len(active) if done else parallelism
         else:
-            wanted = min(parallelism, (1 if spec.completions is None else spec.completions) - done)
+            desired = min(parallelism, (1 if spec.completions is None else spec.completions) - done)
         labels = job_labels(item)
-        taken = self._done_indexes.get(key, set()) | {
+        used_indexes = self._done_indexes.get(key, set()) | {
             p.metadata.annotations.get(COMPLETION_INDEX, "") for p in active
         }
         group = self._pod_groups.of_job(item)
-        named = {"scheduling_group": PodSchedulingGroup(pod_group_name=group)} if group is not None else None
-        free = (str(index) for index in range(spec.completions or 0) if str(index) not in taken)
-        for _ in range(wanted - len(active)):
-            marks: dict[str, str] = {}
+        group_spec = (
+            {"scheduling_group": PodSchedulingGroup(pod_group_name=group)} if group is not None else None
+        )
+        free = (str(index) for index in range(spec.completions or 0) if str(index) not in used_indexes)
+        for _ in range(desired - len(active)):
+            index_labels: dict[str, str] = {}
             if spec.completion_mode == "Indexed":
-                marks = {COMPLETION_INDEX: next(free)}
-            name = self._offspring.next_name(item)
-            if not self._offspring.create(item, spec.template, name, {**labels, **marks}, marks, named):
+                index_labels = {COMPLETION_INDEX: next(free)}
+            name = self._owned_pods.next_name(item)
+            if not self._owned_pods.create(
+                item, spec.template, name, {**labels, **index_labels}, index_labels, group_spec
+            ):
                 self._retry_later(item)
                 return
-        for pod in active[wanted:] if wanted < len(active) else ():
+        for pod in active[desired:] if desired < len(active) else ():
             self._disruptions.delete(pod)
 
     # -- pods ------------------------------------------------------------
@@ -279,8 +286,8 @@ class Controllers:
 
     def delete(self, item: KubeObject) -> None:
         """Delete a workload and the objects it owns."""
-        for key in list(self._sets.get(item.key, ())) if item.kind == "Deployment" else ():
-            found = self._world.objects.get(ReplicaSet, key)
-            if found is not None:
-                self._world.change(found, None)
+        for key in list(self._replica_sets.get(item.key, ())) if item.kind == "Deployment" else ():
+            replica_set = self._world.objects.get(ReplicaSet, key)
+            if replica_set is not None:
+                self._world.change(replica_set, None)
         self._world.change(item, None)

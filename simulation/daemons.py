@@ -23,7 +23,7 @@ from ..models.lifecycle.daemons import node_meant, pinned_to
 from ..models.lifecycle.pod_factory import from_template
 from .agenda import LATE
 from .disruptions import Disruptions
-from .offspring import Key, Offspring
+from .offspring import OwnedPods, WorkloadKey
 from .world import World
 
 _KIND: Final = "DaemonSet"
@@ -41,7 +41,7 @@ _TOLERATIONS: Final = (
     _tolerate("pid-pressure", "NoSchedule"),
     _tolerate("unschedulable", "NoSchedule"),
 )
-_OF_HOST_NETWORK: Final = _tolerate("network-unavailable", "NoSchedule")
+_HOST_NETWORK_TOLERATION: Final = _tolerate("network-unavailable", "NoSchedule")
 
 
 class Daemons:
@@ -57,14 +57,16 @@ class Daemons:
     def __init__(self, world: World, disruptions: Disruptions) -> None:
         self._world = world
         self._disruptions = disruptions
-        self._offspring = Offspring(world, {_KIND: DaemonSet})
-        self._on: dict[tuple[Key, str], dict[str, None]] = {}
-        self._dirty_sets: dict[Key, None] = {}
+        self._owned_pods = OwnedPods(world, {_KIND: DaemonSet})
+        self._pods_by_node: dict[tuple[WorkloadKey, str], dict[str, None]] = {}
+        self._dirty_sets: dict[WorkloadKey, None] = {}
         self._dirty_nodes: dict[str, None] = {}
         self._scheduled = False
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, "DaemonSet")
-        self._of_nodes = world.listeners.add(self._changed, "Node", asleep=not _has_any(world.scenario))
+        self._node_subscription = world.listeners.add(
+            self._changed, "Node", asleep=not _has_daemon_sets(world.scenario)
+        )
 
     def of(self, node: Node) -> list[Pod]:
         """Return the pods that the current DaemonSets would put on a node, one each."""
@@ -78,30 +80,30 @@ class Daemons:
         if isinstance(item, Pod):
             if old is not None and new is not None and not item.is_terminal:
                 return
-            key = self._offspring.parent(item)
+            key = self._owned_pods.parent(item)
             if key is not None:
-                self._offspring.follow(key, old, new)
+                self._owned_pods.record_change(key, old, new)
                 node = node_meant(item)
-                there = self._on.setdefault((key, node), {})
+                pod_keys = self._pods_by_node.setdefault((key, node), {})
                 if new is not None:
-                    there[item.key] = None
+                    pod_keys[item.key] = None
                 else:
-                    there.pop(item.key, None)
+                    pod_keys.pop(item.key, None)
                 self._dirty_nodes[node] = None
                 if self._world.objects.get(DaemonSet, key[1]) is None:
                     self._dirty_sets[key] = None
-                self._touch()
+                self._schedule_run()
         elif isinstance(item, DaemonSet):
-            self._world.listeners.wake(self._of_nodes)
+            self._world.listeners.wake(self._node_subscription)
             if new is None:
-                self._offspring.deleted(item)
+                self._owned_pods.deleted(item)
             self._dirty_sets[item.kind, item.key] = None
-            self._touch()
+            self._schedule_run()
         elif isinstance(item, Node):
             self._dirty_nodes[item.name] = None
-            self._touch()
+            self._schedule_run()
 
-    def _touch(self) -> None:
+    def _schedule_run(self) -> None:
         if not self._scheduled:
             self._scheduled = True
             self._world.agenda.after(0, self._run, LATE)
@@ -114,51 +116,51 @@ class Daemons:
         for key in sets:
             item = world.objects.get(DaemonSet, key[1])
             if item is None:
-                for pod in self._offspring.orphans(key):
+                for pod in self._owned_pods.orphans(key):
                     self._disruptions.delete(pod)
             else:
                 for node in world.objects.all(Node):
-                    self._settle(item, node)
+                    self._reconcile(item, node)
         for item in world.objects.all(DaemonSet):
             for name in nodes:
-                found = world.node(name)
-                if found is not None:
-                    self._settle(item, found)
+                current_node = world.node(name)
+                if current_node is not None:
+                    self._reconcile(item, current_node)
                 else:
-                    self._clear(item, name)
+                    self._delete_unbound(item, name)
 
     # -- one set on one node ------------------------------------------------------------
 
     def _pods(self, item: DaemonSet, node: str) -> list[Pod]:
         """Return a set's pods on a node, or meant for it."""
-        there = self._on.get(((item.kind, item.key), node), {})
-        return [pod for pod in self._offspring.pods(item, there) if not pod.is_terminal]
+        pod_keys = self._pods_by_node.get(((item.kind, item.key), node), {})
+        return [pod for pod in self._owned_pods.pods(item, pod_keys) if not pod.is_terminal]
 
-    def _settle(self, item: DaemonSet, node: Node) -> None:
-        comes, stays = _takes(item, node, self._world.gates)
+    def _reconcile(self, item: DaemonSet, node: Node) -> None:
+        should_schedule, should_keep = _should_run(item, node, self._world.gates)
         pods = self._pods(item, node.name)
-        if comes and not pods:
+        if should_schedule and not pods:
             spec = _spec(item, node)
             update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
-            self._offspring.create(item, item.spec.template, self._offspring.next_name(item), spec=update)
+            self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
             return
         # Of several the one that runs stays, the oldest of them.
         running = sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))
-        for pod in running[1:] if stays else running:
+        for pod in running[1:] if should_keep else running:
             self._disruptions.delete(pod)
 
-    def _clear(self, item: DaemonSet, node: str) -> None:
+    def _delete_unbound(self, item: DaemonSet, node: str) -> None:
         """Let the pods go that were meant for a node that is gone; those on it go with it."""
         for pod in self._pods(item, node):
             if not pod.spec.node_name:
                 self._disruptions.delete(pod)
 
 
-def _has_any(scenario: Scenario) -> bool:
+def _has_daemon_sets(scenario: Scenario) -> bool:
     """Whether a scenario has DaemonSets, or will have some."""
     puts = (event.action.objects for event in scenario.events if isinstance(event.action, Put))
-    coming = (item for objects in puts for item in objects)
-    return bool(scenario.snapshot.daemon_sets) or any(isinstance(item, DaemonSet) for item in coming)
+    added = (item for objects in puts for item in objects)
+    return bool(scenario.snapshot.daemon_sets) or any(isinstance(item, DaemonSet) for item in added)
 
 
 def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> list[Pod]:
@@ -178,19 +180,19 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
             f"{item.name}-{node.name}",
         )
         for item in sets
-        if _takes(item, node, gates)[0]
+        if _should_run(item, node, gates)[0]
     ]
 
 
 def _spec(item: DaemonSet, node: Node) -> PodSpec:
     """Return the spec of a set's pod for a node, with its node affinity and the daemon tolerations."""
     spec = pinned_to(Pod(spec=item.spec.template.spec), node.name).spec
-    more = (*_TOLERATIONS, *((_OF_HOST_NETWORK,) if spec.host_network else ()))
-    tolerations = (*spec.tolerations, *(each for each in more if each not in spec.tolerations))
+    implicit = (*_TOLERATIONS, *((_HOST_NETWORK_TOLERATION,) if spec.host_network else ()))
+    tolerations = (*spec.tolerations, *(each for each in implicit if each not in spec.tolerations))
     return spec.model_copy(update={"tolerations": tolerations})
 
 
-def _takes(item: DaemonSet, node: Node, gates: FeatureGates) -> tuple[bool, bool]:
+def _should_run(item: DaemonSet, node: Node, gates: FeatureGates) -> tuple[bool, bool]:
     """Whether a node gets a set's pod, and whether an existing one stays."""
     template = item.spec.template
     if not selects(Pod(metadata=template.metadata, spec=template.spec), node):

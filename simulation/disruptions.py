@@ -16,7 +16,7 @@ from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
-from .live_cluster import LiveLedger
+from .live_cluster import LivePdbTracker
 from .world import World
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class Disruptions:
         self._by_namespace: dict[str, list[str]] = {}
         self._dirty: dict[str, None] = {}
         self._scales: Scales | None = None
-        self._of_pods = world.listeners.add(self._pod_changed, "Pod", asleep=True)
+        self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
         world.listeners.add(self._changed, "PodDisruptionBudget", *_SCALED)
 
     # -- counting ------------------------------------------------------------
@@ -59,7 +59,7 @@ class Disruptions:
         item = new if new is not None else old
         assert isinstance(item, Pod)
         for key in self._by_namespace.get(item.namespace, ()):
-            self._cover(key, item.key, new if isinstance(new, Pod) else None)
+            self._update_coverage(key, item.key, new if isinstance(new, Pod) else None)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         item = new if new is not None else old
@@ -73,20 +73,20 @@ class Disruptions:
         if isinstance(new, PodDisruptionBudget):
             if isinstance(old, PodDisruptionBudget) and old.spec == new.spec:
                 return
-            self._world.listeners.wake(self._of_pods)
+            self._world.listeners.wake(self._pod_subscription)
             if old is None:
                 self._by_namespace.setdefault(new.namespace, []).append(new.key)
             self._covered[new.key] = {}
             self._dirty[new.key] = None
             for pod in self._world.objects.all(Pod):
                 if pod.namespace == new.namespace:
-                    self._cover(new.key, pod.key, pod)
+                    self._update_coverage(new.key, pod.key, pod)
         elif old is not None:
             self._by_namespace[old.namespace].remove(old.key)
             self._covered.pop(old.key, None)
             self._dirty.pop(old.key, None)
 
-    def _cover(self, key: str, pod_key: str, pod: Pod | None) -> None:
+    def _update_coverage(self, key: str, pod_key: str, pod: Pod | None) -> None:
         budget = self._world.objects.get(PodDisruptionBudget, key)
         covered = self._covered[key]
         selector = budget.spec.selector if budget is not None else None
@@ -100,10 +100,10 @@ class Disruptions:
     def budget(self, key: str) -> PodDisruptionBudget:
         """Return a budget with the status of this moment."""
         world = self._world
-        found = world.objects.get(PodDisruptionBudget, key)
-        assert found is not None
+        stored = world.objects.get(PodDisruptionBudget, key)
+        assert stored is not None
         if key not in self._dirty:
-            return found
+            return stored
         del self._dirty[key]
         if self._scales is None:
             objects = world.objects
@@ -117,37 +117,37 @@ class Disruptions:
         names = {pod.name for pod in pods}
         disrupted = {
             name: when
-            for name, when in found.status.disrupted_pods.items()
+            for name, when in stored.status.disrupted_pods.items()
             if name in names and world.now - when < DELETION_TIMEOUT
         }
-        status = found.status.model_copy(update={"disruptions_allowed": None, "disrupted_pods": disrupted})
-        [counted] = fill_status([found.model_copy(update={"status": status})], pods, self._scales, world.now)
+        status = stored.status.model_copy(update={"disruptions_allowed": None, "disrupted_pods": disrupted})
+        [counted] = fill_status([stored.model_copy(update={"status": status})], pods, self._scales, world.now)
         world.objects.put(counted)
         return counted
 
     def allowed(self, cluster: Cluster) -> tuple[int, ...]:
         """Return the remaining allowance of each budget, by `Budget.index`."""
-        every = budgets(cluster)
-        if not every:
+        all_budgets = budgets(cluster)
+        if not all_budgets:
             return ()
-        found = (self.budget(item.key) for item in every)
-        return tuple(max(budget.status.disruptions_allowed or 0, 0) for budget in found)
+        current_budgets = (self.budget(item.key) for item in all_budgets)
+        return tuple(max(budget.status.disruptions_allowed or 0, 0) for budget in current_budgets)
 
-    def ledger(self, cluster: Cluster) -> LiveLedger:
+    def pdb_tracker(self, cluster: Cluster) -> LivePdbTracker:
         """Return the budgets' remaining allowances, for preemption.
 
         A pod whose disruption is already charged may have ended since, or lost its node; it is then no longer
         a victim.
         """
         allowed = list(self.allowed(cluster))
-        paid: list[int] = []
+        charged: list[int] = []
         for item in budgets(cluster):
             budget = self.budget(item.key)
             for name in budget.status.disrupted_pods:
                 key = f"{budget.namespace}/{name}"
-                if self._world.follower.plays(key):
-                    paid.append(self._world.follower.number(key))
-        return LiveLedger(cluster, allowed, paid)
+                if self._world.index.is_indexed(key):
+                    charged.append(self._world.index.index_of(key))
+        return LivePdbTracker(cluster, allowed, charged)
 
     # -- removing ------------------------------------------------------------
 
@@ -159,14 +159,14 @@ class Disruptions:
         EvictionResponse
             If it is OK the pod terminates now.
         """
-        answer = self._ask(pod)
-        self._world.record.metrics.evictions["evict", str(answer.value)] += 1
-        if answer is EvictionResponse.OK:
+        response = self._request_eviction(pod)
+        self._world.record.metrics.evictions["evict", str(response.value)] += 1
+        if response is EvictionResponse.OK:
             self.on_eviction(pod)
             self.delete(pod)
-        return answer
+        return response
 
-    def _ask(self, pod: Pod) -> EvictionResponse:
+    def _request_eviction(self, pod: Pod) -> EvictionResponse:
         if ignores_budgets(pod):
             return EvictionResponse.OK
         covering = self._covering(pod)
@@ -189,7 +189,7 @@ class Disruptions:
     def _covering(self, pod: Pod) -> list[str]:
         return [key for key in self._by_namespace.get(pod.namespace, ()) if pod.key in self._covered[key]]
 
-    def breaks(self, pod: Pod) -> bool:
+    def violates_budget(self, pod: Pod) -> bool:
         """Whether removing a pod now would violate one of its budgets."""
         for key in self._covering(pod):
             status = self.budget(key).status
@@ -199,13 +199,13 @@ class Disruptions:
 
     def delete(self, pod: Pod) -> None:
         """Delete a pod: one that is on a node terminates gracefully, any other goes at once."""
-        now = self._world.pod(pod.key, pod.metadata.uid)
-        if now is None or now.is_terminating:
+        current = self._world.pod(pod.key, pod.metadata.uid)
+        if current is None or current.is_terminating:
             return
-        if not now.spec.node_name or now.is_terminal:
-            self._world.remove_pod(now)
+        if not current.spec.node_name or current.is_terminal:
+            self._world.remove_pod(current)
         else:
-            self._world.edit(now, meta={"deletion_timestamp": self._world.now})
+            self._world.edit(current, meta={"deletion_timestamp": self._world.now})
 
     def preempt(self, pod: Pod, preemptor: Pod, *, guarded: bool) -> bool:
         """Remove a victim for a preemptor, as KEP-4664 has it where its gate is on.
@@ -222,33 +222,35 @@ class Disruptions:
             False if the eviction API refused and the victim may not be deleted.
         """
         world = self._world
-        now = world.pod(pod.key, pod.metadata.uid)
-        if now is None or now.is_terminating:
+        current = world.pod(pod.key, pod.metadata.uid)
+        if current is None or current.is_terminating:
             return True
-        if not now.spec.node_name:
+        if not current.spec.node_name:
             # It was only nominated, so it loses only the nomination.
-            world.edit(now, nominated_node_name=None)
+            world.edit(current, nominated_node_name=None)
             return True
-        breaks = self.breaks(now)
+        violates = self.violates_budget(current)
         by_eviction = world.gates.enabled("DisruptionPolicyInPriorityClass")
-        answer: EvictionResponse | None = None
+        response: EvictionResponse | None = None
         if by_eviction:
-            answer = self._ask(now)
-            world.record.metrics.evictions["evict", str(answer.value)] += 1
-            if answer is not EvictionResponse.OK and guarded:
-                world.record.write("EvictionRefused", pod=now.key, preemptor=preemptor.key, code=answer.value)
+            response = self._request_eviction(current)
+            world.record.metrics.evictions["evict", str(response.value)] += 1
+            if response is not EvictionResponse.OK and guarded:
+                world.record.write(
+                    "EvictionRefused", pod=current.key, preemptor=preemptor.key, code=response.value
+                )
                 return False
-        if answer is not EvictionResponse.OK:
+        if response is not EvictionResponse.OK:
             world.record.metrics.evictions["delete", "200"] += 1
         world.record.evictions += 1
-        world.record.violations += breaks
+        world.record.violations += violates
         world.record.write(
             "PodEvicted",
-            pod=now.key,
-            node=now.spec.node_name,
+            pod=current.key,
+            node=current.spec.node_name,
             preemptor=preemptor.key,
-            by="eviction" if answer is EvictionResponse.OK else "deletion",
-            violates=breaks,
+            by="eviction" if response is EvictionResponse.OK else "deletion",
+            violates=violates,
         )
         target = Condition(
             type="DisruptionTarget",
@@ -256,5 +258,5 @@ class Disruptions:
             reason="PreemptionByScheduler",
             message=f"{preemptor.spec.scheduler_name}: preempting to accommodate a higher priority pod",
         )
-        self.delete(world.edit(now, conditions=[target]))
+        self.delete(world.edit(current, conditions=[target]))
         return True

@@ -6,7 +6,7 @@ Source: kubectl drain.
 from ..framework.events.changes import identity
 from ..models.lifecycle.daemons import is_daemon, is_mirror
 from ..models.lifecycle.node_factory import cordoned
-from .agenda import USUAL
+from .agenda import NORMAL
 from .disruptions import Disruptions, EvictionResponse
 from .world import World
 
@@ -43,10 +43,10 @@ class Drains:
         pod, node = self._world.pod(key, uid), self._world.node(name)
         if pod is None or pod.is_terminating or node is None or not node.spec.unschedulable:
             return
-        answer = self._disruptions.evict(pod)
-        if answer is EvictionResponse.OK:
+        response = self._disruptions.evict(pod)
+        if response is EvictionResponse.OK:
             self._world.record.evictions += 1
             self._world.record.write("PodEvicted", pod=key, node=name, by="drain", violates=False)
         else:
-            self._world.record.write("EvictionRefused", pod=key, by="drain", code=answer.value)
-            self._world.agenda.after(self._world.pace.retry, self._evict, USUAL, key, uid, name)
+            self._world.record.write("EvictionRefused", pod=key, by="drain", code=response.value)
+            self._world.agenda.after(self._world.delays.retry, self._evict, NORMAL, key, uid, name)

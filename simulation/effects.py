@@ -59,36 +59,36 @@ class Effects:
         if world.node(node) is None:
             self.reject(item, (), f'binding rejected: node "{node}" is gone')
             return False
-        fell = world.follower.fallen(pod)
+        fallback_keys = world.index.fallback_keys(pod)
         metrics = world.record.metrics
         metrics.attempts[SCHEDULED] += 1
         started = item.initial_attempt if item.initial_attempt is not None else world.clock.now
         metrics.bound(item.attempts, (world.clock.now - started) / 1e9)
         if world.record.sink is not None:
             world.record.write("Attempt", pod=pod.key, attempt=item.attempts, result=SCHEDULED, node=node)
-        if fell:
+        if fallback_keys:
             world.record.fallbacks += 1
             world.record.write(
                 "Fallback",
                 pod=pod.key,
                 node=node,
-                topologyKeys=fell,
-                criteria=sorted(world.follower.shapes.criteria_met(pod)),
+                topologyKeys=fallback_keys,
+                criteria=sorted(world.index.shapes.criteria_met(pod)),
             )
-        if (pod.spec.resource_claims or allocations) and world.follower.reserves_claims(pod):
+        if (pod.spec.resource_claims or allocations) and world.index.reserves_claims(pod):
             self.claims.reserve(pod, allocations)
         # It does not return to the queue, so the events of its binding need not be kept for it.
         world.queue.done(item)
         world.bind(pod, node, _IS_SCHEDULED)
         return True
 
-    def ask_driver(self, item: QueuedPod, allocations: Mapping[str, Allocation]) -> None:
+    def wait_for_driver(self, item: QueuedPod, allocations: Mapping[str, Allocation]) -> None:
         """Reserve answers Pending: a driver has to prepare the claims first (KEP-4247's example)."""
         world = self.world
         message = "waiting for the driver to allocate the claims"
         self.reject(item, (), message, pending=(names.DYNAMIC_RESOURCES,))
         for key, allocation in allocations.items():
-            world.agenda.after(world.pace.driver, partial(self.claims.prepare, key, allocation))
+            world.agenda.after(world.delays.driver, partial(self.claims.prepare, key, allocation))
 
     def reject(
         self,
@@ -118,7 +118,7 @@ class Effects:
             plugins=sorted({*plugins, *pending}),
             message=message,
         )
-        self._give_back(
+        self._requeue(
             item,
             plugins,
             message,
@@ -151,12 +151,12 @@ class Effects:
         )
         world.record.metrics.victims.observe(len(victims))
         world.queue.preempting.add(item.uid)
-        self._clear_lower(node, item.pod)
-        self._give_back(item, plugins, message, node)
+        self._clear_lower_nominations(node, item.pod)
+        self._requeue(item, plugins, message, node)
         uid, key = item.uid, item.key
-        world.agenda.after(world.pace.api, lambda: self._carry_out(key, uid, node, victims, {node}))
+        world.agenda.after(world.delays.api, lambda: self._evict_victims(key, uid, node, victims, {node}))
 
-    def _give_back(
+    def _requeue(
         self,
         item: QueuedPod,
         plugins: Collection[str],
@@ -180,32 +180,36 @@ class Effects:
 
     # -- room is made ------------------------------------------------------------
 
-    def _clear_lower(self, node: str, preemptor: Pod) -> None:
+    def _clear_lower_nominations(self, node: str, preemptor: Pod) -> None:
         """Withdraw the nominations of lower-priority pods to a node."""
         for other in self.world.queue.nominator.pods_on(node):
             if other.priority < preemptor.priority:
-                now = self.world.pod(other.key, identity(other))
-                if now is not None and now.status.nominated_node_name:
-                    self.world.edit(now, nominated_node_name=None)
+                current = self.world.pod(other.key, identity(other))
+                if current is not None and current.status.nominated_node_name:
+                    self.world.edit(current, nominated_node_name=None)
 
-    def _carry_out(self, key: str, uid: str, node: str, victims: Sequence[Pod], tried: set[str]) -> None:
+    def _evict_victims(
+        self, key: str, uid: str, node: str, victims: Sequence[Pod], tried_nodes: set[str]
+    ) -> None:
         """Remove the victims, the last one when the preemptor may be tried again."""
         world = self.world
         preemptor = world.pod(key, uid)
         if preemptor is None or preemptor.spec.node_name:
             world.queue.preempting.discard(uid)
             return
-        left = [v for v in victims if (now := world.pod(v.key, v.metadata.uid)) and not now.is_terminating]
-        for k, victim in enumerate(left):
-            if k == len(left) - 1:
+        remaining = [
+            v for v in victims if (current := world.pod(v.key, v.metadata.uid)) and not current.is_terminating
+        ]
+        for k, victim in enumerate(remaining):
+            if k == len(remaining) - 1:
                 world.queue.preempting.discard(uid)
             if not self.disruptions.preempt(victim, preemptor, guarded=self.guarded(victim, preemptor)):
                 world.queue.preempting.add(uid)
-                self._elsewhere(key, uid, tried)
+                self._preempt_elsewhere(key, uid, tried_nodes)
                 return
         world.queue.preempting.discard(uid)
-        still = any(world.pod(v.key, v.metadata.uid) is not None for v in victims)
-        if not still:
+        victims_remain = any(world.pod(v.key, v.metadata.uid) is not None for v in victims)
+        if not victims_remain:
             world.queue.activate([preemptor])
 
     def guarded(self, victim: Pod, preemptor: Pod) -> bool:
@@ -217,28 +221,28 @@ class Effects:
             and preemptor.priority < guard
         )
 
-    def _elsewhere(self, key: str, uid: str, tried: set[str]) -> None:
+    def _preempt_elsewhere(self, key: str, uid: str, tried_nodes: set[str]) -> None:
         """Choose another node after the eviction API refused a guarded victim; else the pod backs off."""
         world = self.world
         preemptor = world.pod(key, uid)
         assert preemptor is not None
-        cluster, state = world.follower.look()
-        i = world.follower.number(key)
+        cluster, state = world.index.current()
+        i = world.index.index_of(key)
         framework = framework_for(cluster, i)
         result = framework.filter_all(state, i, nominated=True)
-        for name in tried:
+        for name in tried_nodes:
             if name in cluster.node_index:
                 result.override(cluster.node_index[name], NOT_HELPFUL)
-        found = preempt(framework, state, i, result, self.disruptions.ledger(cluster))
-        if found.best is None:
+        preemption = preempt(framework, state, i, result, self.disruptions.pdb_tracker(cluster))
+        if preemption.best is None:
             world.record.write("PreemptionGivenUp", pod=key)
             world.queue.preempting.discard(uid)
             preemptor = world.edit(preemptor, nominated_node_name=None)
             # The next attempt may find the same victims, and the API may refuse them again.
             world.queue.punish(preemptor)
             return
-        node = cluster.node_names[found.best.node]
-        victims = [cluster.pods[j].pod for j in found.best.victims]
-        self._clear_lower(node, preemptor)
+        node = cluster.node_names[preemption.best.node]
+        victims = [cluster.pods[j].pod for j in preemption.best.victims]
+        self._clear_lower_nominations(node, preemptor)
         world.edit(preemptor, nominated_node_name=node)
-        self._carry_out(key, uid, node, victims, {*tried, node})
+        self._evict_victims(key, uid, node, victims, {*tried_nodes, node})

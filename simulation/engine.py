@@ -23,7 +23,7 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.memory import no_collection
-from .agenda import USUAL
+from .agenda import NORMAL
 from .arrivals import start_arrivals
 from .autoscaler import Autoscaler
 from .claims import ClaimController
@@ -125,13 +125,13 @@ class Simulation:
         if self._autoscaler is not None:
             self._autoscaler.start()
         for event in self.scenario.events:
-            world.agenda.at(event.at, self._act, USUAL, event.action)
+            world.agenda.at(event.at, self._apply_action, NORMAL, event.action)
         world.agenda.run_due()
         self._scheduler.wake()
 
     # -- the scenario's events ------------------------------------------------------------
 
-    def _act(self, action: Action) -> None:
+    def _apply_action(self, action: Action) -> None:
         world = self.world
         match action:
             case Put(objects):
@@ -145,9 +145,9 @@ class Simulation:
                 self._drains.cordon(node, on=on)
             case Drain(node):
                 self._drains.drain(node)
-            case Zone(label, value, dark):
-                world.record.write("ZoneDown" if dark else "ZoneUp", key=label, value=value)
-                self._kubelet.set_dark(label, value, dark=dark)
+            case Zone(label, value, unreachable):
+                world.record.write("ZoneDown" if unreachable else "ZoneUp", key=label, value=value)
+                self._kubelet.set_unreachable(label, value, unreachable=unreachable)
             case Stock(group, out):
                 world.record.write("SoldOut" if out else "InStock", group=group)
                 if self._autoscaler is not None:
@@ -179,13 +179,13 @@ class Simulation:
         from ..models.kubernetes.kinds import KINDS
 
         model = KINDS[kind]
-        found = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None
-        if found is None:
+        stored = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None
+        if stored is None:
             if not self._gangs.delete(kind, key):
                 self.world.record.write("Skipped", what=f"delete {kind} {key}: not found")
-        elif isinstance(found, Pod):
-            self.disruptions.delete(found)
-        elif isinstance(found, Node):
-            self.world.change(found, None)
+        elif isinstance(stored, Pod):
+            self.disruptions.delete(stored)
+        elif isinstance(stored, Node):
+            self.world.change(stored, None)
         else:
-            self._controllers.delete(found)
+            self._controllers.delete(stored)

@@ -14,9 +14,9 @@ from ..framework.state.state import State
 
 def first_fit(cluster: Cluster, state: State, pods: Sequence[int], nodes: Sequence[int]) -> list[int]:
     """Place pods on those of some nodes that pass every filter; return the unplaced pods."""
-    within = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    within[list(nodes)] = True
-    return [pod for pod, node in pack(state, pods, first_by_name, within, groups=False) if node < 0]
+    eligible = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    eligible[list(nodes)] = True
+    return [pod for pod, node in pack(state, pods, first_by_name, eligible, groups=False) if node < 0]
 
 
 def waste(cluster: Cluster, state: State, names: set[str]) -> float:
@@ -24,7 +24,7 @@ def waste(cluster: Cluster, state: State, names: set[str]) -> float:
     new = [n for n, name in enumerate(cluster.node_names) if name in names]
     shares = []
     for row in (0, 1):
-        whole = float(cluster.allocatable[row, new].sum())
-        if whole:
-            shares.append(1 - float(state.requested[row, new].sum()) / whole)
+        capacity = float(cluster.allocatable[row, new].sum())
+        if capacity:
+            shares.append(1 - float(state.requested[row, new].sum()) / capacity)
     return sum(shares)

@@ -42,12 +42,12 @@ class TranslatedGangs:
 
     def delete(self, kind: str, key: str) -> bool:
         """Delete a custom resource with the pods that it owns; return whether there was one."""
-        found = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
-        if found:
-            del self._custom[found[0]]
+        matches = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
+        if matches:
+            del self._custom[matches[0]]
             for pod in [pod for pod in self._world.objects.all(Pod) if owner_key(pod) == (kind, key)]:
                 self._disruptions.delete(pod)
-        return bool(found)
+        return bool(matches)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         if old is None and new is not None and (not isinstance(new, Pod) or _may_be_member(new)):
@@ -59,7 +59,7 @@ class TranslatedGangs:
         world, scenario = self._world, self._world.scenario
         if scenario.translate is None:
             return
-        now = snapshot_of_store(
+        snapshot = snapshot_of_store(
             world.objects,
             scenario.snapshot,
             world.now,
@@ -68,7 +68,7 @@ class TranslatedGangs:
             custom_resources=tuple(self._custom.values()),
             notes=(),
         )
-        after = scenario.translate(now, self._arrived)
+        after = scenario.translate(snapshot, self._arrived)
         for item in (*after.nodes, *after.persistent_volume_claims, *after.resource_claims):
             if item is not (old := world.objects.get(type(item), item.key)) and item != old:
                 world.put(item)

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 from ..framework.cycle.cycle import Cycle, find_node, run_post_filter
 from ..framework.cycle.runtime import framework_for
 from ..framework.queue.queued_pod import QueuedPod
-from .agenda import USUAL
+from .agenda import NORMAL
 from .effects import Effects
-from .groups import GroupDecision, Groups
+from .groups import GroupDecision, GroupScheduler
 from .live_cluster import LiveCluster, LiveState
 
 if TYPE_CHECKING:
@@ -31,9 +31,9 @@ class GreedyScheduler:
         self._world = effects.world
         self._disruptions = effects.disruptions
         self._effects = effects
-        self._groups = Groups(effects)
+        self._groups = GroupScheduler(effects)
         self._busy = False
-        self._moment: Hashable = None
+        self._failure_key: Hashable = None
         self._failed: dict[int, Cycle] = {}
         self._failure_messages: dict[int, tuple[str, frozenset[str]]] = {}
 
@@ -46,38 +46,38 @@ class GreedyScheduler:
             return
         self._busy = True
         if self._groups.name(popped.item.pod) is None:
-            self._try(popped.item)
+            self._schedule_pod(popped.item)
         else:
-            self._try_group(popped.item)
+            self._schedule_group(popped.item)
 
-    def _try_group(self, item: QueuedPod) -> None:
+    def _schedule_group(self, item: QueuedPod) -> None:
         decision = self._groups.decide(item)
         if decision is None:
-            self._try(item)
+            self._schedule_pod(item)
         else:
-            self._world.agenda.after(self._world.pace.cycle, self._carry_out, USUAL, decision)
+            self._world.agenda.after(self._world.delays.cycle, self._apply_decision, NORMAL, decision)
 
-    def _carry_out(self, decision: GroupDecision) -> None:
+    def _apply_decision(self, decision: GroupDecision) -> None:
         self._busy = False
-        self._groups.carry_out(decision)
+        self._groups.apply(decision)
 
-    def _try(self, item: QueuedPod) -> None:
+    def _schedule_pod(self, item: QueuedPod) -> None:
         world = self._world
-        if world.follower.shapes.may_fall_back(item.pod):
-            world.follower.touch(item.key)  # a timeout may have passed
-        cluster, state = world.follower.look()
+        if world.index.shapes.may_fall_back(item.pod):
+            world.index.touch(item.key)  # a timeout may have passed
+        cluster, state = world.index.current()
         try:
-            i = world.follower.number(item.key)
+            i = world.index.index_of(item.key)
         except KeyError:
-            world.agenda.after(world.pace.cycle, self._gone, USUAL, item)
+            world.agenda.after(world.delays.cycle, self._drop, NORMAL, item)
             return
         cycle = self._cycle(cluster, state, i)
         if cycle.outcome == "bound":
-            if cycle.allocations and world.pace.driver:
-                world.agenda.after(world.pace.cycle, self._ask_driver, USUAL, item, cycle)
+            if cycle.allocations and world.delays.driver:
+                world.agenda.after(world.delays.cycle, self._wait_for_driver, NORMAL, item, cycle)
             else:
                 node = cluster.node_names[cycle.node]
-                world.agenda.after(world.pace.cycle, self._bind, USUAL, item, node, cycle)
+                world.agenda.after(world.delays.cycle, self._bind, NORMAL, item, node, cycle)
             return
         outcome = self._failure_messages.get(id(cycle))
         if outcome is None:
@@ -91,41 +91,43 @@ class GreedyScheduler:
         if cycle.outcome == "nominated":
             node = cluster.node_names[cycle.node]
             victims = [cluster.pods[j].pod for j in cycle.victims]
-            world.agenda.after(world.pace.cycle, self._nominate, USUAL, item, node, victims, plugins, message)
+            world.agenda.after(
+                world.delays.cycle, self._nominate, NORMAL, item, node, victims, plugins, message
+            )
         else:
-            world.agenda.after(world.pace.cycle, self._reject, USUAL, item, plugins, message, cycle)
+            world.agenda.after(world.delays.cycle, self._reject, NORMAL, item, plugins, message, cycle)
 
     def _cycle(self, cluster: LiveCluster, state: LiveState, i: int) -> Cycle:
         """Run pod i's cycle, reusing an equivalent pod's failure if nothing has changed since."""
         cls = cluster.pods[i].cls
-        alone = i not in state.nominated
+        not_nominated = i not in state.nominated
         allowed = self._disruptions.allowed(cluster)
-        if self._failed and self._moment != self._of(state, allowed):
+        if self._failed and self._failure_key != self._cache_key(state, allowed):
             self._failed.clear()
             self._failure_messages.clear()
-        if alone and cls in self._failed:
+        if not_nominated and cls in self._failed:
             return self._failed[cls]
         framework = framework_for(cluster, i)
         cycle = find_node(framework, state, i)
         if cycle.outcome != "bound" and not cycle.error:
-            run_post_filter(framework, state, cycle, self._disruptions.ledger(cluster))
-        if alone and cycle.outcome == "unschedulable" and not cycle.deallocated:
+            run_post_filter(framework, state, cycle, self._disruptions.pdb_tracker(cluster))
+        if not_nominated and cycle.outcome == "unschedulable" and not cycle.deallocated:
             if not self._failed:
-                self._moment = self._of(state, allowed)
+                self._failure_key = self._cache_key(state, allowed)
             self._failed[cls] = cycle
         return cycle
 
-    def _of(self, state: LiveState, allowed: tuple[int, ...]) -> "Hashable":
+    def _cache_key(self, state: LiveState, allowed: tuple[int, ...]) -> "Hashable":
         """Return the cache key of a failed cycle, given each budget's remaining allowance."""
-        return self._world.follower.revision, state.version, state.nominations_version, allowed
+        return self._world.index.revision, state.version, state.nominations_version, allowed
 
-    def _gone(self, item: QueuedPod) -> None:
+    def _drop(self, item: QueuedPod) -> None:
         self._busy = False
         self._world.queue.done(item)
 
-    def _ask_driver(self, item: QueuedPod, cycle: Cycle) -> None:
+    def _wait_for_driver(self, item: QueuedPod, cycle: Cycle) -> None:
         self._busy = False
-        self._effects.ask_driver(item, cycle.allocations)
+        self._effects.wait_for_driver(item, cycle.allocations)
 
     def _bind(self, item: QueuedPod, node: str, cycle: Cycle) -> None:
         self._busy = False

@@ -11,7 +11,7 @@ from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from .world import World, with_condition
 
-_OF_TREES: Final = "CompositePodGroupInitiallyScheduled"
+_COMPOSITE_CONDITION: Final = "CompositePodGroupInitiallyScheduled"
 _NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason="Unschedulable")
 
 
@@ -48,14 +48,14 @@ def write_conditions(world: World, unit: UnitName, condition: Condition, bound: 
 def _write_condition(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:
     """Write one condition; a group that was scheduled once keeps that condition."""
     if isinstance(item, CompositePodGroup):
-        condition = condition.model_copy(update={"type": _OF_TREES})
+        condition = condition.model_copy(update={"type": _COMPOSITE_CONDITION})
     before = next((c for c in item.status.conditions if c.type == condition.type), None)
     if before is not None and before.status == "True" and condition.status != "True":
         return
     conditions = with_condition(item.status.conditions, condition, world.now)
     if conditions is item.status.conditions:
         return
-    what = {"podGroup" if isinstance(item, PodGroup) else "compositePodGroup": item.key}
-    world.record.write(f"{item.kind}Condition", **what, status=condition.status, reason=condition.reason)
+    subject = {"podGroup" if isinstance(item, PodGroup) else "compositePodGroup": item.key}
+    world.record.write(f"{item.kind}Condition", **subject, status=condition.status, reason=condition.reason)
     status = item.status.model_copy(update={"conditions": conditions})
     world.change(item, item.model_copy(update={"status": status}))

@@ -31,17 +31,17 @@ from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.snapshot import Snapshot
 from .effects import Effects
 from .group_conditions import write_conditions
-from .listeners import Whereabouts
+from .listeners import PodLocation
 from .snapshots import snapshot_of_store
 
-_MANY: Final = 100
+_RETRY_NOTE_THRESHOLD: Final = 100
 """The number of cycles of one group within one second that triggers a note."""
 
 _GATE: Final = PodSchedulingGate(name="simulate.kubestow/held")
 
 
 @dataclass(frozen=True, slots=True)
-class _Decision:
+class _MemberDecision:
     """A cycle's decision for one member."""
 
     item: QueuedPod
@@ -74,12 +74,12 @@ class GroupDecision:
 
     name: UnitName
     items: tuple[QueuedPod, ...]
-    members: tuple[_Decision, ...]
+    members: tuple[_MemberDecision, ...]
     victims: tuple[tuple[Pod, Pod], ...]
     condition: Condition | None
 
 
-class Groups:
+class GroupScheduler:
     """See the module's docstring.
 
     Parameters
@@ -94,34 +94,34 @@ class Groups:
         self._trees = self._world.queue.trees
         self._cycles: Counter[UnitName] = Counter()
         self._second = -1
-        self._leaving: dict[UnitName, set[str]] = {}
-        self._world.listeners.add(self._changed, "Pod", only=Whereabouts.GONE)
+        self._awaited_victims: dict[UnitName, set[str]] = {}
+        self._world.listeners.add(self._changed, "Pod", only=PodLocation.GONE)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
-        if isinstance(old, Pod) and new is None and self._leaving:
-            self._left(identity(old))
+        if isinstance(old, Pod) and new is None and self._awaited_victims:
+            self._victim_gone(identity(old))
 
-    def _left(self, uid: str) -> None:
+    def _victim_gone(self, uid: str) -> None:
         """Take note of a victim that is gone: members of groups that wait for no other may be tried again."""
-        for name, victims in list(self._leaving.items()):
+        for name, victims in list(self._awaited_victims.items()):
             victims.discard(uid)
             if victims:
                 continue
-            del self._leaving[name]
+            del self._awaited_victims[name]
             members = [pod for pod in self._trees.members(name) if not pod.spec.node_name]
             self._world.queue.preempting.difference_update(map(identity, members))
             self._world.queue.activate(members)
 
-    def waits(self, pod: Pod) -> bool:
+    def awaits_victims(self, pod: Pod) -> bool:
         """Whether a pod's group waits for others to leave (`nominate_and_preempt`)."""
         name = self.name(pod)
-        return name is not None and name in self._leaving
+        return name is not None and name in self._awaited_victims
 
     def name(self, pod: Pod) -> UnitName | None:
         """Return the group or tree as part of which a pod is scheduled, as far as the gates have it."""
         return self._trees.unit(pod) if self._world.gates.enabled("GenericWorkload") else None
 
-    def pull(self, item: QueuedPod) -> list[QueuedPod]:
+    def pop_members(self, item: QueuedPod) -> list[QueuedPod]:
         """Take all members of a popped pod's group or tree that no gate keeps out; the pod first."""
         return [item] if self.name(item.pod) is None else [item, *self._world.queue.pull_group(item)]
 
@@ -136,16 +136,16 @@ class Groups:
     def decide(self, item: QueuedPod) -> GroupDecision | None:
         """Run a cycle of a popped pod's group; None if the pod is to be tried alone.
 
-        The other members are popped too, and the caller must requeue them (`carry_out` does).
+        The other members are popped too, and the caller must requeue them (`apply` does).
         """
         name = self.name(item.pod)
         assert name is not None
         world, snapshot = self._world, self.snapshot()
-        items = {each.key: each for each in self.pull(item)}
-        together = frozenset(self._trees.groups(name))
+        items = {queued.key: queued for queued in self.pop_members(item)}
+        unit_groups = frozenset(self._trees.groups(name))
         # A pod that is gated for another reason counts as a member, but is not tried.
         pods = tuple(
-            _gated(pod) if pod.key not in items and group_name(pod) in together else pod
+            _gated(pod) if pod.key not in items and group_name(pod) in unit_groups else pod
             for pod in snapshot.pods
         )
         cluster = build_cluster(replace(snapshot, pods=pods))
@@ -153,31 +153,31 @@ class Groups:
         i = cluster.pod_index.get(item.key)
         group = None if i is None else group_in_cycle(cluster, i)
         if group is None:
-            for key, each in items.items():
+            for key, queued in items.items():
                 if key != item.key:
-                    world.queue.fail(each)
+                    world.queue.fail(queued)
             return None
         self._count(name)
-        state, ledger = initial_state(cluster), PdbTracker(cluster)
-        cycle = schedule_group(cluster, state, group, ledger)
+        state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
+        cycle = schedule_group(cluster, state, group, pdb_tracker)
         if cycle is None:
             return GroupDecision(name, tuple(items.values()), (), (), None)
-        members: list[_Decision] = []
-        for member in cycle.members(state, ledger):
-            own = member.cycle
-            pod = cluster.pods[own.pod]
-            plugins = frozenset() if member.of_group else _rejectors(own)
+        members: list[_MemberDecision] = []
+        for member in cycle.members(state, pdb_tracker):
+            pod_cycle = member.cycle
+            pod = cluster.pods[pod_cycle.pod]
+            plugins = frozenset() if member.of_group else _rejectors(pod_cycle)
             members.append(
-                _Decision(
+                _MemberDecision(
                     items[pod.key],
-                    own.outcome,
-                    cluster.node_names[own.node] if own.node >= 0 else "",
+                    pod_cycle.outcome,
+                    cluster.node_names[pod_cycle.node] if pod_cycle.node >= 0 else "",
                     plugins,
                     member.message,
-                    bool(own.error),
-                    own.keeps_nomination,
-                    dict(own.allocations),
-                    own.deallocated,
+                    bool(pod_cycle.error),
+                    pod_cycle.keeps_nomination,
+                    dict(pod_cycle.allocations),
+                    pod_cycle.deallocated,
                 )
             )
         victims = tuple((cluster.pods[j].pod, cluster.pods[p].pod) for j, p in cycle.departures())
@@ -190,7 +190,7 @@ class Groups:
         )
         return GroupDecision(name, tuple(items.values()), tuple(members), victims, condition)
 
-    def carry_out(self, decision: GroupDecision) -> None:
+    def apply(self, decision: GroupDecision) -> None:
         """Apply a decision: bind, nominate and requeue members, write the condition, and evict."""
         world, effects = self._world, self._effects
         decided = {member.item.key for member in decision.members}
@@ -218,7 +218,7 @@ class Groups:
         if decision.victims:
             world.record.metrics.preemption_attempts += 1
             world.record.metrics.victims.observe(len(decision.victims))
-            world.agenda.after(world.pace.api, lambda: self._evict(decision))
+            world.agenda.after(world.delays.api, lambda: self._evict(decision))
 
     def _evict(self, decision: GroupDecision) -> None:
         for victim, preemptor in decision.victims:
@@ -248,12 +248,12 @@ class Groups:
         self._world.queue.preempting.update(item.uid for item, _ in members)
         for item, node in members:
             self._effects.reject(item, plugins, message, nominated=node)
-        self._leaving.setdefault(name, set()).update(identity(victim) for victim, _ in victims)
+        self._awaited_victims.setdefault(name, set()).update(identity(victim) for victim, _ in victims)
         for victim, preemptor in victims:
             guarded = self._effects.guarded(victim, preemptor)
             removed = self._disruptions.preempt(victim, preemptor, guarded=guarded)
             if not removed or not victim.spec.node_name:
-                self._left(identity(victim))
+                self._victim_gone(identity(victim))
 
     def write_condition(self, name: UnitName, condition: Condition, bound: Iterable[Pod]) -> None:
         """Write the condition of a group, or those of a tree's groups, members of which were bound."""
@@ -266,16 +266,16 @@ class Groups:
             self._second = second
             self._cycles.clear()
         self._cycles[name] += 1
-        if self._cycles[name] == _MANY:
+        if self._cycles[name] == _RETRY_NOTE_THRESHOLD:
             kind = "PodGroup" if isinstance(name, GroupName) else "CompositePodGroup"
             self._world.record.note(
                 f"{kind} {name.key} is retried immediately without backoff, as in kube-scheduler (at "
-                f"least {_MANY} times in one second)"
+                f"least {_RETRY_NOTE_THRESHOLD} times in one second)"
             )
 
 
-def _rejectors(own: Cycle) -> frozenset[str]:
-    return frozenset() if own.error or own.result is None else frozenset(own.result.plugins)
+def _rejectors(pod_cycle: Cycle) -> frozenset[str]:
+    return frozenset() if pod_cycle.error or pod_cycle.result is None else frozenset(pod_cycle.result.plugins)
 
 
 def _gated(pod: Pod) -> Pod:

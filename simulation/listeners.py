@@ -12,7 +12,7 @@ Listener = Callable[[KubeObject | None, KubeObject | None], None]
 """Takes the version before a change and the one after it."""
 
 
-class Whereabouts(IntEnum):
+class PodLocation(IntEnum):
     """The location of a pod after a change."""
 
     WAITING = 0
@@ -20,20 +20,20 @@ class Whereabouts(IntEnum):
     GONE = 2
 
 
-WAITING: Final = Whereabouts.WAITING
-ON_NODE: Final = Whereabouts.ON_NODE
-GONE: Final = Whereabouts.GONE
+WAITING: Final = PodLocation.WAITING
+ON_NODE: Final = PodLocation.ON_NODE
+GONE: Final = PodLocation.GONE
 
 
 @dataclass(slots=True)
-class Interest:
+class Subscription:
     """The changes that a component listens to; see `Listeners.add`."""
 
     listener: Listener
     kinds: tuple[str, ...]
     owned: bool
     claiming: bool
-    only: Whereabouts | None
+    only: PodLocation | None
     asleep: bool
 
 
@@ -41,9 +41,9 @@ class Listeners:
     """The listeners to changes, in order of registration."""
 
     def __init__(self) -> None:
-        self._interests: list[Interest] = []
-        self._known: dict[tuple[str, bool], tuple[Listener, ...]] = {}
-        self._known_of_pods: dict[tuple[bool, bool, Whereabouts], tuple[Listener, ...]] = {}
+        self._subscriptions: list[Subscription] = []
+        self._by_kind: dict[tuple[str, bool], tuple[Listener, ...]] = {}
+        self._by_pod_traits: dict[tuple[bool, bool, PodLocation], tuple[Listener, ...]] = {}
 
     def add(
         self,
@@ -51,9 +51,9 @@ class Listeners:
         *kinds: str,
         owned: bool = False,
         claiming: bool = False,
-        only: Whereabouts | None = None,
+        only: PodLocation | None = None,
         asleep: bool = False,
-    ) -> Interest:
+    ) -> Subscription:
         """Have a callable called with every change of objects of some kinds, after it is made.
 
         Parameters
@@ -73,47 +73,49 @@ class Listeners:
         -------
         Interest
         """
-        interest = Interest(listener, kinds, owned, claiming, only, asleep)
-        self._interests.append(interest)
-        self._forget()
-        return interest
+        subscription = Subscription(listener, kinds, owned, claiming, only, asleep)
+        self._subscriptions.append(subscription)
+        self._clear_caches()
+        return subscription
 
-    def wake(self, interest: Interest) -> None:
+    def wake(self, subscription: Subscription) -> None:
         """Have a listener called from now on, in its old place among the others."""
-        if interest.asleep:
-            interest.asleep = False
-            self._forget()
+        if subscription.asleep:
+            subscription.asleep = False
+            self._clear_caches()
 
-    def _forget(self) -> None:
-        self._known.clear()
-        self._known_of_pods.clear()
+    def _clear_caches(self) -> None:
+        self._by_kind.clear()
+        self._by_pod_traits.clear()
 
     def of(self, item: KubeObject) -> tuple[Listener, ...]:
         """Return the listeners for changes of an object other than a pod."""
-        place = item.kind, bool(item.metadata.owner_references)
-        found = self._known.get(place)
-        if found is None:
-            kind, is_owned = place
-            found = self._known[place] = tuple(
-                each.listener
-                for each in self._interests
-                if not each.asleep and kind in each.kinds and (is_owned or not each.owned)
+        key = item.kind, bool(item.metadata.owner_references)
+        listeners = self._by_kind.get(key)
+        if listeners is None:
+            kind, is_owned = key
+            listeners = self._by_kind[key] = tuple(
+                subscription.listener
+                for subscription in self._subscriptions
+                if not subscription.asleep
+                and kind in subscription.kinds
+                and (is_owned or not subscription.owned)
             )
-        return found
+        return listeners
 
-    def of_pod(self, pod: Pod, whereabouts: Whereabouts) -> tuple[Listener, ...]:
+    def of_pod(self, pod: Pod, location: PodLocation) -> tuple[Listener, ...]:
         """Return the listeners for a pod change, given the pod's new location."""
-        place = bool(pod.metadata.owner_references), bool(pod.spec.resource_claims), whereabouts
-        found = self._known_of_pods.get(place)
-        if found is None:
-            is_owned, claims, _ = place
-            found = self._known_of_pods[place] = tuple(
-                each.listener
-                for each in self._interests
-                if not each.asleep
-                and pod.kind in each.kinds
-                and (is_owned or not each.owned)
-                and (claims or not each.claiming)
-                and each.only in (None, whereabouts)
+        key = bool(pod.metadata.owner_references), bool(pod.spec.resource_claims), location
+        listeners = self._by_pod_traits.get(key)
+        if listeners is None:
+            is_owned, claims, _ = key
+            listeners = self._by_pod_traits[key] = tuple(
+                subscription.listener
+                for subscription in self._subscriptions
+                if not subscription.asleep
+                and pod.kind in subscription.kinds
+                and (is_owned or not subscription.owned)
+                and (claims or not subscription.claiming)
+                and subscription.only in (None, location)
             )
-        return found
+        return listeners

@@ -37,7 +37,7 @@ _EXACT_IN_64_BITS = 2**55
 class LiveCluster(Cluster):
     """A cluster whose nodes can be exchanged."""
 
-    def takes(self, nodes: Iterable[Node]) -> bool:
+    def can_add(self, nodes: Iterable[Node]) -> bool:
         """Whether nodes can join without a change of dtype: their amounts are exact in 64 bits."""
         if self.dtype is object:
             return True
@@ -57,9 +57,9 @@ class LiveCluster(Cluster):
         old: list[int] = []
         new: list[int] = []
         for n, node in enumerate(nodes):
-            known = before.get(id(node))
-            if known is not None:
-                old.append(known)
+            old_index = before.get(id(node))
+            if old_index is not None:
+                old.append(old_index)
                 new.append(n)
                 continue
             offered = in_units(node.status.allocatable)
@@ -80,14 +80,14 @@ class LiveCluster(Cluster):
         Cordons and taints are the most frequent node changes, and little depends on them, so they keep the
         other node caches.
         """
-        if self._only_closed(changed):
-            self._recast(changed)
+        if self._only_hard_taints_changed(changed):
+            self._update_taints(changed)
             return False
         nodes = list(self.nodes)
-        labels = False
+        labels_changed = False
         self.allocatable, self.allowed_pods = self.allocatable.copy(), self.allowed_pods.copy()
         for n, node in changed.items():
-            labels |= node.metadata.labels != nodes[n].metadata.labels
+            labels_changed |= node.metadata.labels != nodes[n].metadata.labels
             nodes[n] = node
             offered = in_units(node.status.allocatable)
             self.allocatable[:, n] = [offered.get(name, 0) for name in self.resources]
@@ -96,11 +96,11 @@ class LiveCluster(Cluster):
         domains, ranks = self._domains, self.name_ranks
         self._forget_nodes()
         self.name_ranks = ranks
-        if not labels:
+        if not labels_changed:
             self._domains = domains
         return True
 
-    def take(self, n: int, requests: Mapping[str, int]) -> None:
+    def reserve(self, n: int, requests: Mapping[str, int]) -> None:
         """Reduce a node's allocatable by the given amounts and by one pod slot."""
         for name, amount in requests.items():
             r = self.resource_index.get(name)
@@ -126,26 +126,26 @@ class LiveCluster(Cluster):
             framework.forget_pods()
         return True
 
-    def _only_closed(self, changed: Mapping[int, Node]) -> bool:
+    def _only_hard_taints_changed(self, changed: Mapping[int, Node]) -> bool:
         """Whether nodes differ from their old versions in hard taints and cordons only, for all pods."""
         return not self._counts_by_taints and all(
-            _differ_in_closing_only(self.nodes[n], node) for n, node in changed.items()
+            _differ_only_in_hard_taints(self.nodes[n], node) for n, node in changed.items()
         )
 
     @cached_property
     def _counts_by_taints(self) -> bool:
         """Whether a spread constraint may leave nodes out of its count because of their taints."""
-        own = (c for info in self.pods for c in info.pod.spec.topology_spread_constraints)
+        explicit = (c for info in self.pods for c in info.pod.spec.topology_spread_constraints)
         defaults = (
             c
             for profile in self.profiles.values()
             if isinstance(args := profile.args(names.POD_TOPOLOGY_SPREAD), PodTopologySpreadArgs)
             for c in args.default_constraints
         )
-        return any(c.node_taints_policy == "Honor" for c in (*own, *defaults))
+        return any(c.node_taints_policy == "Honor" for c in (*explicit, *defaults))
 
-    def _recast(self, changed: Mapping[int, Node]) -> None:
-        known = vars(self)
+    def _update_taints(self, changed: Mapping[int, Node]) -> None:
+        caches = vars(self)
         tainted = {
             n: node.spec.taints
             for n, node in changed.items()
@@ -155,10 +155,10 @@ class LiveCluster(Cluster):
         nodes = self.nodes = self.nodes if isinstance(self.nodes, list) else list(self.nodes)
         for n, node in changed.items():
             nodes[n] = node
-        if "taints" in known and tainted:
-            known["taints"] = self.taints.exchanged(tainted)
-        if "cordoned" in known:
-            cordoned = known["cordoned"] = self.cordoned.copy()
+        if "taints" in caches and tainted:
+            caches["taints"] = self.taints.exchanged(tainted)
+        if "cordoned" in caches:
+            cordoned = caches["cordoned"] = self.cordoned.copy()
             for n, node in changed.items():
                 cordoned[n] = node.spec.unschedulable
         invalidate(self, Dependency.TAINTS)
@@ -181,7 +181,7 @@ class LiveCluster(Cluster):
         invalidate(self, Dependency.START_TIMES)
 
 
-def _differ_in_closing_only(old: Node, new: Node) -> bool:
+def _differ_only_in_hard_taints(old: Node, new: Node) -> bool:
     """Whether all that plugins read of a node is as it was, apart from hard taints and cordons."""
     if old.metadata is not new.metadata and old.metadata.labels != new.metadata.labels:
         return False
@@ -227,16 +227,16 @@ class LiveState(State):
         sources : int64[N]
             The old number of each node, -1 for a new one.
         """
-        kept = np.flatnonzero(sources >= 0)
-        old = sources[kept]
+        retained = np.flatnonzero(sources >= 0)
+        old = sources[retained]
         highest = max(len(self.pod_count), 1)
         numbers = np.full(highest + 1, -1, dtype=np.int32)  # the last place is that of -1
-        numbers[old] = kept
+        numbers[old] = retained
 
         def moved(table: Ints) -> Ints:
-            found: Ints = np.zeros((*table.shape[:-1], len(sources)), dtype=table.dtype)
-            found[..., kept] = table[..., old]
-            return found
+            result: Ints = np.zeros((*table.shape[:-1], len(sources)), dtype=table.dtype)
+            result[..., retained] = table[..., old]
+            return result
 
         self.node_of = numbers[self.node_of]
         self.requested = moved(self.requested)
@@ -281,7 +281,7 @@ class LiveState(State):
         return other
 
 
-class LiveLedger(PdbTracker):
+class LivePdbTracker(PdbTracker):
     """The budgets as they are now.
 
     Parameters
@@ -295,7 +295,7 @@ class LiveLedger(PdbTracker):
 
     __slots__ = ()
 
-    def __init__(self, cluster: Cluster, allowed: list[int], paid: Iterable[int]) -> None:
+    def __init__(self, cluster: Cluster, allowed: list[int], charged: Iterable[int]) -> None:
         super().__init__(cluster)
         self.allowed = allowed
-        self._paid = set(paid)
+        self._paid = set(charged)

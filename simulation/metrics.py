@@ -14,7 +14,7 @@ LATENCY_BUCKETS: Final = tuple(round(0.01 * 2**k, 2) for k in range(20))
 
 ATTEMPT_BUCKETS: Final = (1.0, 2.0, 4.0, 8.0, 16.0)
 VICTIM_BUCKETS: Final = (1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0)
-_MOST_ATTEMPTS: Final = 15
+_MAX_ATTEMPTS_LABEL: Final = 15
 
 
 @dataclass(slots=True)
@@ -67,8 +67,8 @@ class Metrics:
     def bound(self, attempts: int, seconds: float) -> None:
         """Count a pod that was bound."""
         self.tries.observe(attempts)
-        label = str(attempts) if attempts < _MOST_ATTEMPTS else f"{_MOST_ATTEMPTS}+"
-        found = self.latency.get(label)
-        if found is None:
-            found = self.latency[label] = Histogram(LATENCY_BUCKETS)
-        found.observe(seconds)
+        label = str(attempts) if attempts < _MAX_ATTEMPTS_LABEL else f"{_MAX_ATTEMPTS_LABEL}+"
+        histogram = self.latency.get(label)
+        if histogram is None:
+            histogram = self.latency[label] = Histogram(LATENCY_BUCKETS)
+        histogram.observe(seconds)

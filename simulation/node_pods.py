@@ -31,13 +31,13 @@ class NodePods:
         self._shared: dict[tuple[str, ...], list[Pod]] = {}
         # Pods without a template in the input, by their origin, then by node.
         self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
-        known = {item.key for item in after.daemon_sets}
+        daemon_set_keys = {item.key for item in after.daemon_sets}
         for pod in before.pods:
             if not (node := pod.spec.node_name) or pod.is_terminal:
                 continue
             if is_mirror(pod):
                 self._untemplated["Node", pod.key.removesuffix(f"-{node}")][node] = pod
-            elif is_daemon(pod) and owner_key(pod)[1] not in known:
+            elif is_daemon(pod) and owner_key(pod)[1] not in daemon_set_keys:
                 self._untemplated[owner_key(pod)][node] = pod
 
     def static(self, node: Node, peers: tuple[str, ...]) -> Iterator[Pod]:

@@ -23,11 +23,11 @@ from ..models.lifecycle.quotas import Quotas
 from .snapshots import objects_of, snapshot_of_store
 from .world import World
 
-Key = tuple[str, str]
+WorkloadKey = tuple[str, str]
 """Kind and key of a workload."""
 
 
-class Offspring:
+class OwnedPods:
     """The pods of some kinds of workloads.
 
     Parameters
@@ -40,12 +40,12 @@ class Offspring:
     def __init__(self, world: World, kinds: Mapping[str, type[KubeObject]]) -> None:
         self._world = world
         self._kinds = kinds
-        self._owned: dict[Key, dict[str, None]] = {}
-        self._deleted: dict[Key, KubeObject] = {}
-        self._numbers: Counter[Key] = Counter()
-        self._templates: dict[tuple[Key, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
+        self._owned: dict[WorkloadKey, dict[str, None]] = {}
+        self._deleted: dict[WorkloadKey, KubeObject] = {}
+        self._numbers: Counter[WorkloadKey] = Counter()
+        self._templates: dict[tuple[WorkloadKey, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
 
-    def parent(self, item: KubeObject) -> Key | None:
+    def parent(self, item: KubeObject) -> WorkloadKey | None:
         """Return the workload of these kinds that controls an object, None if there is none."""
         owner = item.metadata.controller
         model = self._kinds.get(owner.kind) if owner is not None else None
@@ -55,7 +55,7 @@ class Offspring:
             return None  # such as the StatefulSet of apps.kruise.io
         return (owner.kind, f"{item.namespace}/{owner.name}")
 
-    def follow(self, key: Key, old: KubeObject | None, new: KubeObject | None) -> None:
+    def record_change(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
         """Record that a workload's pod was added, changed or deleted."""
         owned = self._owned.setdefault(key, {})
         if new is not None:
@@ -72,14 +72,14 @@ class Offspring:
     def pods(self, item: KubeObject, among: Iterable[str] | None = None) -> list[Pod]:
         """Return a workload's pods, or those of them that are among some pods, by key."""
         keys = self._owned.get((item.kind, item.key), ()) if among is None else among
-        found = (self._world.pod(key) for key in keys)
-        return [pod for pod in found if pod is not None and _refers(pod, item)]
+        pods = (self._world.pod(key) for key in keys)
+        return [pod for pod in pods if pod is not None and _owner_uid_matches(pod, item)]
 
     def active(self, item: KubeObject) -> list[Pod]:
         """Return a workload's pods that have not finished and do not terminate."""
         return [pod for pod in self.pods(item) if not pod.is_terminal and not pod.is_terminating]
 
-    def orphans(self, key: Key) -> list[Pod]:
+    def orphans(self, key: WorkloadKey) -> list[Pod]:
         """Return the pods of a deleted workload; those of an unknown one stay."""
         item = self._deleted.get(key)
         if item is not None:
@@ -110,14 +110,14 @@ class Offspring:
         """Submit a pod with additions to its template; return whether admission accepts it."""
         world = self._world
         key = (item.kind, item.key), id(template), world.factory
-        known = self._templates.get(key)
-        if known is None:
+        cached = self._templates.get(key)
+        if cached is None:
             # All pods of a template share one specification, so their equivalence is cheap to detect.
-            known = self._templates[key] = (
+            cached = self._templates[key] = (
                 template,
                 world.factory.mutated(from_template(item, template, name)),
             )
-        pod = known[1]
+        pod = cached[1]
         meta = owned_by(item, name, {**template.metadata.labels, **(labels or {})})
         meta = meta.model_copy(
             update={"annotations": {**template.metadata.annotations, **(annotations or {})}}
@@ -160,10 +160,10 @@ class Offspring:
         return factory.headroom(factory.with_claims(admit(pod, PriorityClasses(now.priority_classes)), owner))
 
 
-def _refers(pod: Pod, item: KubeObject) -> bool:
+def _owner_uid_matches(pod: Pod, item: KubeObject) -> bool:
     owner = pod.metadata.controller
-    mine = owner.uid if owner is not None else ""
-    return not mine or not item.metadata.uid or mine == item.metadata.uid
+    owner_uid = owner.uid if owner is not None else ""
+    return not owner_uid or not item.metadata.uid or owner_uid == item.metadata.uid
 
 
 def _version(model: type[KubeObject]) -> str:

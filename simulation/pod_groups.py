@@ -54,7 +54,7 @@ class PodGroups:
         if new is None:
             self._world.agenda.after(0, lambda: self._remove(item), LATE)
         elif isinstance(item, Workload):
-            self._world.agenda.after(0, lambda: self._make(item.key), LATE)
+            self._world.agenda.after(0, lambda: self._create_groups(item.key), LATE)
 
     def of_job(self, job: Job) -> str | None:
         """Return the name of the PodGroup of a Job's pods, creating it if missing; None if there is none."""
@@ -79,20 +79,22 @@ class PodGroups:
         self._put(job, job.name, PodGroup, PodGroupSpec(scheduling_policy=policy))
         return job.name
 
-    def _make(self, key: str) -> None:
+    def _create_groups(self, key: str) -> None:
         workload = self._world.objects.get(Workload, key)
         if workload is None:
             return
         for template in workload.spec.pod_group_templates:
             self._put_one(workload, template, None)
         for tree in workload.spec.composite_pod_group_templates if self._trees else ():
-            self._make_tree(workload, tree, None)
+            self._create_tree(workload, tree, None)
 
-    def _make_tree(self, workload: Workload, template: CompositePodGroupTemplate, parent: str | None) -> None:
+    def _create_tree(
+        self, workload: Workload, template: CompositePodGroupTemplate, parent: str | None
+    ) -> None:
         """Create a composite group, then its descendants."""
         name = self._put_one(workload, template, parent)
-        for below in template.composite_pod_group_templates:
-            self._make_tree(workload, below, name)
+        for child in template.composite_pod_group_templates:
+            self._create_tree(workload, child, name)
         for group in template.pod_group_templates:
             self._put_one(workload, group, name)
 
@@ -104,8 +106,8 @@ class PodGroups:
         fields |= {"workload_ref": ref, "parent_composite_pod_group_name": parent}
         name = f"{workload.name}-{template.name}"
         if isinstance(template, CompositePodGroupTemplate):
-            whole = CompositePodGroupSpec().model_copy(update=fields)
-            self._put(workload, name, CompositePodGroup, whole)
+            composite_spec = CompositePodGroupSpec().model_copy(update=fields)
+            self._put(workload, name, CompositePodGroup, composite_spec)
         else:
             self._put(workload, name, PodGroup, PodGroupSpec().model_copy(update=fields))
         return name

@@ -16,7 +16,7 @@ class _Sample(NamedTuple):
     value: float
 
 
-class _Family(NamedTuple):
+class _MetricFamily(NamedTuple):
     name: str
     kind: str
     text: str
@@ -31,13 +31,13 @@ def prometheus(runs: Mapping[str, Simulation]) -> str:
     runs : mapping
         By scheduler.
     """
-    found = {name: _families(run) for name, run in runs.items()}
+    by_scheduler = {name: _families(run) for name, run in runs.items()}
     lines: list[str] = []
-    for k, family in enumerate(next(iter(found.values()))):
+    for k, family in enumerate(next(iter(by_scheduler.values()))):
         lines.append(f"# HELP {family.name} {family.text}")
         lines.append(f"# TYPE {family.name} {family.kind}")
-        for scheduler, families in found.items():
-            extra = {"scheduler": scheduler} if len(found) > 1 else {}
+        for scheduler, families in by_scheduler.items():
+            extra = {"scheduler": scheduler} if len(by_scheduler) > 1 else {}
             lines += (
                 _line(family.name + suffix, {**extra, **labels}, value)
                 for suffix, labels, value in families[k].samples
@@ -45,15 +45,15 @@ def prometheus(runs: Mapping[str, Simulation]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _families(run: Simulation) -> list[_Family]:
+def _families(run: Simulation) -> list[_MetricFamily]:
     metrics, queue, record = run.record.metrics, run.world.queue, run.record
     counts = queue.counts
     hints = [
-        _Sample(suffix, {**labels, **more}, value)
+        _Sample(suffix, {**labels, **bucket_labels}, value)
         for (plugin, event, hint), number in sorted(counts.hints.items())
         for labels in ({"plugin": plugin, "event": event, "hint": hint},)
         # No time passes in a hint of the simulation.
-        for suffix, more, value in (
+        for suffix, bucket_labels, value in (
             ("_bucket", {"le": "+Inf"}, number),
             ("_sum", {}, 0),
             ("_count", {}, number),
@@ -65,25 +65,25 @@ def _families(run: Simulation) -> list[_Family]:
         for sample in _samples(histogram, {"attempts": attempts})
     ]
     return [
-        _Family(
+        _MetricFamily(
             "scheduler_schedule_attempts_total",
             "counter",
             "Attempts to schedule pods, by result.",
             [_Sample("", {"result": name}, metrics.attempts[name]) for name in _RESULTS],
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_pending_pods",
             "gauge",
             "Pods pending at the end of the run, by queue.",
             [_Sample("", {"queue": name}, number) for name, number in queue.lengths().items()],
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_inflight_events",
             "gauge",
             "Events kept for pods in flight at the end of the run, by event.",
             [_Sample("", {"event": name}, n) for name, n in sorted(queue.in_flight_events().items())],
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_queue_incoming_pods_total",
             "counter",
             "Pods added to the scheduling queues, by event and queue.",
@@ -92,52 +92,52 @@ def _families(run: Simulation) -> list[_Family]:
                 for (name, event), number in sorted(counts.incoming.items())
             ],
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_queueing_hint_execution_duration_seconds",
             "histogram",
             "Queueing hint evaluations, by plugin, event and verdict.",
             hints,
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_preemption_attempts_total",
             "counter",
             "Attempts to preempt pods.",
             [_Sample("", {}, metrics.preemption_attempts)],
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_preemption_victims",
             "histogram",
             "Victims of each preemption.",
             list(_samples(metrics.victims, {})),
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_pod_scheduling_attempts",
             "histogram",
             "Attempts that it took to schedule a pod.",
             list(_samples(metrics.tries, {})),
         ),
-        _Family(
+        _MetricFamily(
             "scheduler_pod_scheduling_sli_duration_seconds",
             "histogram",
             "Time from a pod's first entry into the queue to its binding.",
             latency,
         ),
-        _Family(
+        _MetricFamily(
             "kubestow_pod_removals_total",
             "counter",
             "Calls that remove victims and drained pods, by method and result.",
             [
-                _Sample("", {"by": way, "code": code}, number)
-                for (way, code), number in sorted(metrics.evictions.items())
+                _Sample("", {"by": method, "code": code}, number)
+                for (method, code), number in sorted(metrics.evictions.items())
             ],
         ),
-        _Family(
+        _MetricFamily(
             "kubestow_queueing_hint_evaluations_total",
             "counter",
             "Hint function calls; pods that are equivalent for a plugin share one call.",
             [_Sample("", {}, counts.evaluations)],
         ),
-        _Family(
+        _MetricFamily(
             "kubestow_node_hours",
             "gauge",
             "Total node hours.",
@@ -150,11 +150,11 @@ _RESULTS = ("scheduled", "unschedulable", "error")
 
 
 def _samples(histogram: Histogram, labels: Mapping[str, str]) -> Iterator[_Sample]:
-    below = 0
+    cumulative = 0
     counts = histogram.counts or [0] * (len(histogram.bounds) + 1)
     for bound, count in zip(histogram.bounds, counts, strict=False):
-        below += count
-        yield _Sample("_bucket", {**labels, "le": _number(bound)}, below)
+        cumulative += count
+        yield _Sample("_bucket", {**labels, "le": _number(bound)}, cumulative)
     yield _Sample("_bucket", {**labels, "le": "+Inf"}, histogram.number)
     yield _Sample("_sum", labels, round(histogram.total, 9))
     yield _Sample("_count", labels, histogram.number)

@@ -53,15 +53,15 @@ class Record:
         self.fallbacks = 0
         self.rounds = 0
         self.notes: list[str] = []
-        self._since: dict[str, int] = {}
+        self._pending_since: dict[str, int] = {}
         self._nodes = 0
         self._node_time = 0
-        self._node_moment = 0
+        self._node_time_updated = 0
 
-    def write(self, event: str, **what: Any) -> None:
+    def write(self, event: str, **fields: Any) -> None:
         """Write an entry of the log."""
         if self.sink is not None:
-            self.sink({"t": round(self._clock.now / SECOND, 9), "event": event, **what})
+            self.sink({"t": round(self._clock.now / SECOND, 9), "event": event, **fields})
 
     def note(self, text: str) -> None:
         """Add a note about the run, unless it is already present."""
@@ -75,50 +75,50 @@ class Record:
         if isinstance(item, Node):
             self._node(old, new)
         elif item is not None and self.sink is not None:
-            what = "Added" if old is None else "Deleted" if new is None else "Changed"
-            self.write(f"{item.kind}{what}", object=item.key)
+            action = "Added" if old is None else "Deleted" if new is None else "Changed"
+            self.write(f"{item.kind}{action}", object=item.key)
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
         """Record a change of a pod, if it is relevant."""
         if old is None:
             if new is not None and not new.spec.node_name:
-                self.came(new)
+                self.pod_created(new)
             return
         if new is None:
-            if self._since.pop(identity(old), None) is not None:
+            if self._pending_since.pop(identity(old), None) is not None:
                 self.deleted_unbound += 1
             if not old.is_terminal:
                 self.write("PodGone", pod=old.key, node=old.spec.node_name)
             return
         if new.spec is not old.spec and new.spec.node_name and not old.spec.node_name:
-            self.was_bound(old, new)
+            self.pod_bound(old, new)
         else:
-            self.ran(old, new)
+            self.pod_status_changed(old, new)
 
     # Shortcuts of `pod_changed` for callers that already know the kind of change.
 
-    def came(self, pod: Pod) -> None:
+    def pod_created(self, pod: Pod) -> None:
         """Record a new pending pod."""
         self.created += 1
-        self._since[identity(pod)] = self._clock.now
+        self._pending_since[identity(pod)] = self._clock.now
         if self.sink is not None:
             self.write("PodCreated", pod=pod.key)
 
-    def was_bound(self, old: Pod, new: Pod) -> None:
+    def pod_bound(self, old: Pod, new: Pod) -> None:
         """Record that a pending pod was bound."""
-        since = self._since.pop(identity(new), None)
+        since = self._pending_since.pop(identity(new), None)
         if since is not None:
             self.waits.append(self._clock.now - since)
         if self.sink is not None:
             self.write("PodBound", pod=new.key, node=new.spec.node_name)
             self._write_changes(old, new)
 
-    def ran(self, old: Pod, new: Pod) -> None:
+    def pod_status_changed(self, old: Pod, new: Pod) -> None:
         """Record a status change of a pod on a node."""
         if self.sink is not None:
             self._write_changes(old, new)
 
-    def finished(self, pod: Pod) -> None:
+    def pod_finished(self, pod: Pod) -> None:
         """Record that a pod on a node has finished and is removed."""
         if self.sink is not None:
             self.write("PodFinished", pod=pod.key, node=pod.spec.node_name)
@@ -135,8 +135,8 @@ class Record:
         if new.status.conditions is old.status.conditions:
             return
         for condition in new.status.conditions:
-            was = old.condition(condition.type)
-            if was is None or (was.status, was.reason) != (condition.status, condition.reason):
+            previous = old.condition(condition.type)
+            if previous is None or (previous.status, previous.reason) != (condition.status, condition.reason):
                 self.write(
                     "PodCondition",
                     pod=new.key,
@@ -151,12 +151,12 @@ class Record:
             self._nodes += 1 if old is None else -1
         item = new if new is not None else old
         assert isinstance(item, Node)
-        what = "Added" if old is None else "Deleted" if new is None else "Changed"
-        self.write(f"Node{what}", node=item.name)
+        action = "Added" if old is None else "Deleted" if new is None else "Changed"
+        self.write(f"Node{action}", node=item.name)
 
     def _count_nodes(self) -> None:
-        self._node_time += self._nodes * (self._clock.now - self._node_moment)
-        self._node_moment = self._clock.now
+        self._node_time += self._nodes * (self._clock.now - self._node_time_updated)
+        self._node_time_updated = self._clock.now
 
     @property
     def node_hours(self) -> float:
@@ -167,4 +167,4 @@ class Record:
     @property
     def waiting(self) -> int:
         """Pods that have not been bound."""
-        return len(self._since)
+        return len(self._pending_since)

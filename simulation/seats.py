@@ -10,11 +10,11 @@ if TYPE_CHECKING:
 
     from ..models.kubernetes.pod import Pod
 
-_FEWEST: Final = 16
+_MIN_GROWTH: Final = 16
 
 
 @dataclass(slots=True)
-class ShapeSeats:
+class ShapeSlots:
     """The slots for pods of one shape.
 
     Attributes
@@ -32,25 +32,25 @@ class ShapeSeats:
 
 
 @dataclass(slots=True)
-class Seat:
+class Slot:
     """A pod's place in the index, and the version of the pod that the index knows.
 
     Attributes
     ----------
     i : int
         The number of the slot.
-    kind : ShapeSeats
+    kind : ShapeSlots
     uid : str
     pod : Pod or None
     """
 
-    i: int
-    kind: ShapeSeats
+    index: int
+    shape_slots: ShapeSlots
     uid: str
     pod: Pod | None = None
 
 
-class Seats:
+class Slots:
     """The slots of one index.
 
     Parameters
@@ -68,51 +68,51 @@ class Seats:
 
     def __init__(
         self,
-        taken: Sequence[tuple[str, str, Hashable]] = (),
+        occupied: Sequence[tuple[str, str, Hashable]] = (),
         spare: Sequence[Hashable] = (),
     ) -> None:
-        self.of: dict[str, Seat] = {}
-        self._kinds: dict[Hashable, ShapeSeats] = {}
-        for i, (key, uid, shape) in enumerate(taken):
-            kind = self._kind(shape)
-            kind.slots.append(i)
-            self.of[key] = Seat(i, kind, uid)
-        for i, shape in enumerate(spare, start=len(taken)):
-            kind = self._kind(shape)
-            kind.slots.append(i)
-            kind.free.append(i)
+        self.by_pod: dict[str, Slot] = {}
+        self._by_shape: dict[Hashable, ShapeSlots] = {}
+        for i, (key, uid, shape) in enumerate(occupied):
+            shape_slots = self._ensure_shape(shape)
+            shape_slots.slots.append(i)
+            self.by_pod[key] = Slot(i, shape_slots, uid)
+        for i, shape in enumerate(spare, start=len(occupied)):
+            shape_slots = self._ensure_shape(shape)
+            shape_slots.slots.append(i)
+            shape_slots.free.append(i)
 
     def __len__(self) -> int:
-        return len(self.of)
+        return len(self.by_pod)
 
-    def _kind(self, shape: Hashable) -> ShapeSeats:
-        found = self._kinds.get(shape)
-        if found is None:
-            found = self._kinds[shape] = ShapeSeats(shape, [], [])
-        return found
+    def _ensure_shape(self, shape: Hashable) -> ShapeSlots:
+        shape_slots = self._by_shape.get(shape)
+        if shape_slots is None:
+            shape_slots = self._by_shape[shape] = ShapeSlots(shape, [], [])
+        return shape_slots
 
-    def kind(self, shape: Hashable) -> ShapeSeats | None:
+    def of_shape(self, shape: Hashable) -> ShapeSlots | None:
         """Return the slots of a shape, None if there are none."""
-        return self._kinds.get(shape)
+        return self._by_shape.get(shape)
 
-    def take(self, key: str, uid: str, kind: ShapeSeats) -> Seat:
+    def acquire(self, key: str, uid: str, shape_slots: ShapeSlots) -> Slot:
         """Give a pod a free slot."""
-        seat = self.of[key] = Seat(kind.free.pop(), kind, uid)
-        return seat
+        slot = self.by_pod[key] = Slot(shape_slots.free.pop(), shape_slots, uid)
+        return slot
 
-    def leave(self, key: str) -> None:
+    def release(self, key: str) -> None:
         """Take a pod's slot back."""
-        seat = self.of.pop(key)
-        seat.kind.free.append(seat.i)
+        slot = self.by_pod.pop(key)
+        slot.shape_slots.free.append(slot.index)
 
     @staticmethod
-    def wanted(kind: ShapeSeats) -> int:
+    def growth(shape_slots: ShapeSlots) -> int:
         """Return how many slots a shape without a free one is to get."""
-        return max(len(kind.slots), _FEWEST)
+        return max(len(shape_slots.slots), _MIN_GROWTH)
 
     @staticmethod
-    def add(kind: ShapeSeats, slots: Iterable[int]) -> None:
+    def add(shape_slots: ShapeSlots, slots: Iterable[int]) -> None:
         """Know of more slots of a shape, which are free."""
         new = list(slots)
-        kind.slots += new
-        kind.free += new
+        shape_slots.slots += new
+        shape_slots.free += new

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from ..models.kubernetes.features import FeatureGates
     from ..models.kubernetes.pod import Pod, PodSpec
 
-_NOTHING: Final[frozenset[str]] = frozenset()
-_MOST_SPECS: Final = 4096
+_NO_CRITERIA: Final[frozenset[str]] = frozenset()
+_MAX_CACHED_SPECS: Final = 4096
 
 
 @dataclass(slots=True)
-class _Spec:
+class _CachedSpec:
     """Cached properties of a specification that many pods share.
 
     Attributes
@@ -46,7 +46,7 @@ class _Spec:
 
     spec: PodSpec
     text: str
-    unlike: bool
+    is_unique: bool
     may_fall_back: bool
     labels: dict[str, str] | None = None
     label_pairs: tuple[tuple[str, str], ...] = ()
@@ -71,34 +71,34 @@ class Shapes:
         profiles: Mapping[str, Profile],
         gates: FeatureGates,
         now: Callable[[], datetime],
-        seated: Callable[[], int],
+        pod_count: Callable[[], int],
     ) -> None:
         self._now = now
-        self._seated = seated
-        self._falls_back = gates.enabled("PodTopologySpreadFallbackMode")
+        self._pod_count = pod_count
+        self._fallback_enabled = gates.enabled("PodTopologySpreadFallbackMode")
         self._spread_args = {name: _spread_args(profile) for name, profile in profiles.items()}
         self._defaulting = {
             name
             for name, args in self._spread_args.items()
             if any(c.fallback_criteria for c in args.default_constraints)
         }
-        self._specs: dict[int, _Spec] = {}
+        self._specs: dict[int, _CachedSpec] = {}
 
     def of(self, pod: Pod) -> Hashable:
         """Return a key that is equal only for pods that no rule can distinguish."""
         spec, metadata = pod.spec, pod.metadata
-        found = self._spec(pod)
+        cached = self._spec(pod)
         labels = metadata.labels
-        if found.labels is not labels:
-            found.labels, found.label_pairs = labels, tuple(sorted(labels.items()))
+        if cached.labels is not labels:
+            cached.labels, cached.label_pairs = labels, tuple(sorted(labels.items()))
         owner = metadata.controller if metadata.owner_references else None
         return (
-            found.text,
+            cached.text,
             metadata.namespace,
-            found.label_pairs,
+            cached.label_pairs,
             None if owner is None else (owner.api_version, owner.kind, owner.name),
-            self.criteria_met(pod) if found.may_fall_back and not spec.node_name else _NOTHING,
-            metadata.key if found.unlike or pod.status.container_statuses or pod.status.resources else "",
+            self.criteria_met(pod) if cached.may_fall_back and not spec.node_name else _NO_CRITERIA,
+            metadata.key if cached.is_unique or pod.status.container_statuses or pod.status.resources else "",
         )
 
     def equivalent(self, old: Pod, new: Pod) -> bool:
@@ -110,7 +110,7 @@ class Shapes:
                 return False
         return old.spec is new.spec or self._spec(old).text == self._spec(new).text
 
-    def keep(self, pods: Iterable[Pod]) -> None:
+    def retain(self, pods: Iterable[Pod]) -> None:
         """Forget the specifications of all other pods."""
         live = {id(pod.spec) for pod in pods}
         self._specs = {key: spec for key, spec in self._specs.items() if key in live}
@@ -119,17 +119,17 @@ class Shapes:
         """Return the fallback criteria that hold for a pod now."""
         name = pod.spec.scheduler_name
         args = self._spread_args.get(name)
-        if args is None or not self._falls_back:
-            return _NOTHING
+        if args is None or not self._fallback_enabled:
+            return _NO_CRITERIA
         if not pod.spec.topology_spread_constraints and name not in self._defaulting:
-            return _NOTHING
+            return _NO_CRITERIA
         return criteria_held(pod, args, self._now())
 
     def may_fall_back(self, pod: Pod) -> bool:
         """Whether any constraint of a pod may fall back: it is judged by the time of each attempt."""
         return self._spec(pod).may_fall_back
 
-    def fallen(self, pod: Pod, *, by_default: bool) -> list[str]:
+    def fallback_keys(self, pod: Pod, *, by_default: bool) -> list[str]:
         """Return the topology keys of a waiting pod's constraints that have fallen back now.
 
         `by_default` means that it has a controller or service, so default constraints apply.
@@ -140,22 +140,22 @@ class Shapes:
         met = self.criteria_met(pod)
         return [c.topology_key for c in constraints if c.is_hard and falls_back(c.fallback_criteria, met)]
 
-    def _spec(self, pod: Pod) -> _Spec:
+    def _spec(self, pod: Pod) -> _CachedSpec:
         """Return the cached properties of a pod's specification."""
         spec = pod.spec
-        found = self._specs.get(id(spec))
-        if found is None:
-            if len(self._specs) > 2 * self._seated() + _MOST_SPECS:
+        cached = self._specs.get(id(spec))
+        if cached is None:
+            if len(self._specs) > 2 * self._pod_count() + _MAX_CACHED_SPECS:
                 self._specs.clear()
-            own = spec.model_copy(update={"node_name": None}) if spec.node_name else spec
-            args = self._spread_args.get(spec.scheduler_name) if self._falls_back else None
-            found = self._specs[id(spec)] = _Spec(
+            unbound = spec.model_copy(update={"node_name": None}) if spec.node_name else spec
+            args = self._spread_args.get(spec.scheduler_name) if self._fallback_enabled else None
+            cached = self._specs[id(spec)] = _CachedSpec(
                 spec,
-                own.model_dump_json(exclude_defaults=True),
-                unlike=bool(spec.volumes or spec.resource_claims),
+                unbound.model_dump_json(exclude_defaults=True),
+                is_unique=bool(spec.volumes or spec.resource_claims),
                 may_fall_back=args is not None and may_fall_back(pod, args),
             )
-        return found
+        return cached
 
 
 def _spread_args(profile: Profile) -> PodTopologySpreadArgs:

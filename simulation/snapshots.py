@@ -33,7 +33,7 @@ def snapshot_of_store(objects: ObjectStore, base: Snapshot, now: datetime, **oth
     **other
         Fields that hold something else.
     """
-    found: dict[str, Any] = {
+    fields: dict[str, Any] = {
         name: tuple(objects.all(model)) for model, name in OBJECT_FIELDS.items() if name not in other
     }
-    return replace(base, now=now, **found, **other)
+    return replace(base, now=now, **fields, **other)

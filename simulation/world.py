@@ -19,12 +19,12 @@ from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
-from .follower import Follower, Step
+from .follower import IndexUpdater, PodChange
 from .listeners import GONE, ON_NODE, WAITING, Listeners
 from .record import Record
 from .snapshots import objects_of
 
-_MOST_BOUND: Final = 2**14
+_MAX_BOUND_SPECS: Final = 2**14
 
 
 class World:
@@ -50,7 +50,7 @@ class World:
 
     def __init__(self, scenario: Scenario) -> None:
         self.scenario = scenario
-        self.pace = scenario.pace
+        self.delays = scenario.pace
         self.gates = scenario.snapshot.feature_gates.known_to(scenario.snapshot.kube_version)
         self.clock = VirtualClock()
         self.agenda = Agenda(self.clock)
@@ -63,7 +63,7 @@ class World:
             version=scenario.snapshot.kube_version,
             start=scenario.snapshot.now,
         )
-        self.follower = Follower(self.objects, scenario.snapshot, lambda: self.now)
+        self.index = IndexUpdater(self.objects, scenario.snapshot, lambda: self.now)
         self.record = Record(self.clock)
         self.listeners = Listeners()
         self._handlers = EventHandlers(self.queue)
@@ -107,7 +107,7 @@ class World:
             self._change_pod(old, item if new is not None else None)
             return
         self._handlers.change(old, new)
-        self.follower.note(old, new)
+        self.index.record_change(old, new)
         if item.kind == "PriorityClass":
             self._admission.forget_classes()
         elif item.kind in ("LimitRange", "RuntimeClass"):
@@ -125,13 +125,13 @@ class World:
     def _change_pod(self, old: Pod | None, new: Pod | None) -> None:
         self._handlers.change(old, new)
         if new is not None:
-            item, whereabouts = new, ON_NODE if new.spec.node_name else WAITING
+            item, location = new, ON_NODE if new.spec.node_name else WAITING
         else:
             assert old is not None
-            item, whereabouts = old, GONE
-        self.follower.note_pod(item.metadata.key, Step.OTHER)
+            item, location = old, GONE
+        self.index.record_pod_change(item.metadata.key, PodChange.OTHER)
         self.record.pod_changed(old, new)
-        for listener in self.listeners.of_pod(item, whereabouts):
+        for listener in self.listeners.of_pod(item, location):
             listener(old, new)
 
     def put(self, item: KubeObject) -> None:
@@ -159,8 +159,8 @@ class World:
             self._change_pod(None, pod)
             return
         self._handlers.came(pod)
-        self.follower.note_pod(key, Step.CAME)
-        self.record.came(pod)
+        self.index.record_pod_change(key, PodChange.CREATED)
+        self.record.pod_created(pod)
         for listener in self.listeners.of_pod(pod, WAITING):
             listener(None, pod)
 
@@ -168,10 +168,10 @@ class World:
 
     def pod(self, key: str, uid: str = "") -> Pod | None:
         """Return a pod's current version, None if it is gone; with a uid, a later namesake does not count."""
-        found = self._pods.get(key)
-        if found is None or not uid or found.metadata.uid == uid:
-            return found  # as most often
-        return found if identity(found) == uid else None
+        pod = self._pods.get(key)
+        if pod is None or not uid or pod.metadata.uid == uid:
+            return pod  # as most often
+        return pod if identity(pod) == uid else None
 
     def edit(
         self,
@@ -209,13 +209,13 @@ class World:
             changes["conditions"] = conditions
         if before.nominated_node_name is not None:
             changes["nominated_node_name"] = None
-        update: dict[str, Any] = {"spec": self._bound(pod.spec, node)}
+        update: dict[str, Any] = {"spec": self._bound_spec(pod.spec, node)}
         if changes:
             update["status"] = before.model_copy(update=changes)
         new = pod.model_copy(update=update)
         self._handlers.bound(pod, new)
-        self.follower.note_pod(new.metadata.key, Step.BOUND)
-        self.record.was_bound(pod, new)
+        self.index.record_pod_change(new.metadata.key, PodChange.BOUND)
+        self.record.pod_bound(pod, new)
         for listener in self.listeners.of_pod(new, ON_NODE):
             listener(pod, new)
 
@@ -230,8 +230,8 @@ class World:
         if changes:
             new = pod.model_copy(update={"status": before.model_copy(update=changes)})
             self._handlers.ran(pod, new)
-            self.follower.note_pod(new.metadata.key, Step.RAN)
-            self.record.ran(pod, new)
+            self.index.record_pod_change(new.metadata.key, PodChange.STATUS_UPDATED)
+            self.record.pod_status_changed(pod, new)
             for listener in self.listeners.of_pod(new, ON_NODE):
                 listener(pod, new)
 
@@ -242,20 +242,20 @@ class World:
             return
         # For all others the second of these changes means nothing.
         self._handlers.gone(pod)
-        self.follower.note_pod(pod.metadata.key, Step.GONE)
-        self.record.finished(pod)
+        self.index.record_pod_change(pod.metadata.key, PodChange.DELETED)
+        self.record.pod_finished(pod)
         for listener in self.listeners.of_pod(pod, GONE):
             listener(pod, None)
 
-    def _bound(self, spec: PodSpec, node: str) -> PodSpec:
+    def _bound_spec(self, spec: PodSpec, node: str) -> PodSpec:
         """Return a specification on a node: one for all pods that share it, as before they were bound."""
-        known = self._bound_specs.get((id(spec), node))
-        if known is None:
-            if len(self._bound_specs) >= _MOST_BOUND:
+        cached = self._bound_specs.get((id(spec), node))
+        if cached is None:
+            if len(self._bound_specs) >= _MAX_BOUND_SPECS:
                 self._bound_specs.clear()
-            known = (spec, spec.model_copy(update={"node_name": node}))
-            self._bound_specs[id(spec), node] = known
-        return known[1]
+            cached = (spec, spec.model_copy(update={"node_name": node}))
+            self._bound_specs[id(spec), node] = cached
+        return cached[1]
 
     def enqueue_again(self, key: str) -> None:
         """Queue a pending pod as a new one: the queue expects no update to add a gate or a group."""

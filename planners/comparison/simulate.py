@@ -18,7 +18,7 @@ from ...framework.definitions import names
 from ...models.kubernetes.meta import Condition
 from ...models.memory import collect_young
 from ...simulation.agenda import LATE
-from ...simulation.groups import Groups
+from ...simulation.groups import GroupScheduler
 from ...solver.api import solve_round
 from ...solver.options import SolveOptions
 from .awaited_victims import awaited_victims
@@ -49,7 +49,7 @@ class OptimalScheduler:
         self._warm = warm
         self._world = effects.world
         self._effects = effects
-        self._groups = Groups(effects)
+        self._groups = GroupScheduler(effects)
         self._planned = False
         self._in_vain = -1
         self._moment = -1
@@ -62,7 +62,7 @@ class OptimalScheduler:
         if self._planned or not (lengths["active"] or lengths["backoff"]):
             return
         self._planned = True
-        now, every = self._world.clock.now, self._world.pace.optimal
+        now, every = self._world.clock.now, self._world.delays.optimal
         idle = now == self._in_vain and not lengths["active"]  # pods in backoff are not available yet
         if idle or (now == self._moment and self._here >= _MOST_ROUNDS):
             now += 1  # not at this time again
@@ -73,10 +73,10 @@ class OptimalScheduler:
         items: list[QueuedPod] = []
         early: list[QueuedPod] = []
         while (popped := self._world.queue.pop()) is not None:
-            if self._groups.waits(popped.item.pod):
+            if self._groups.awaits_victims(popped.item.pod):
                 early.append(popped.item)
             else:
-                items += self._groups.pull(popped.item)
+                items += self._groups.pop_members(popped.item)
         now = self._world.clock.now
         self._here = self._here + 1 if now == self._moment else 1
         self._moment = now
@@ -95,14 +95,14 @@ class OptimalScheduler:
     def _bound_where_nominated(self, item: QueuedPod) -> bool:
         """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
         world = self._world
-        if world.follower.shapes.may_fall_back(item.pod):
-            world.follower.touch(item.key)
-        cluster, state = world.follower.look()
+        if world.index.shapes.may_fall_back(item.pod):
+            world.index.touch(item.key)
+        cluster, state = world.index.current()
         pod = world.pod(item.key, item.uid)
         if pod is None or pod.spec.node_name:
             world.queue.done(item)
             return True
-        i = world.follower.number(item.key)
+        i = world.index.index_of(item.key)
         if i not in state.nominated or self._groups.name(item.pod) is not None:
             return False
         framework = framework_for(cluster, i)
@@ -117,8 +117,8 @@ class OptimalScheduler:
         """Bind a pod, or first have a driver allocate its claims if that takes time."""
         free = {claim.key for claim in self._effects.claims.of(item.pod) if claim.status.allocation is None}
         asked = {key: found for key, found in allocations.items() if key in free}
-        if asked and self._world.pace.driver:
-            self._effects.ask_driver(item, asked)
+        if asked and self._world.delays.driver:
+            self._effects.wait_for_driver(item, asked)
         else:
             self._effects.bind(item, node, allocations)
 
@@ -143,7 +143,7 @@ class OptimalScheduler:
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
                 pods.append(pod)  # it counts as a member, wherever it waits
         snapshot = replace(base, pods=tuple(pods))
-        options = SolveOptions(time_limit=world.pace.budget, workers=1, seed=world.scenario.seed)
+        options = SolveOptions(time_limit=world.delays.budget, workers=1, seed=world.scenario.seed)
         solved = solve_round(snapshot, options, after=self._last)
         self._last = solved if self._warm else None
         if world.record.rounds % _ROUNDS_KEPT == 0:

@@ -9,12 +9,12 @@ from kubestow.framework.queue.clock import SECOND, VirtualClock
 from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.snapshot import Snapshot
-from kubestow.simulation.agenda import EARLY, LATE, USUAL, Agenda
+from kubestow.simulation.agenda import EARLY, LATE, NORMAL, Agenda
 from kubestow.simulation.listeners import GONE, ON_NODE, WAITING, Listeners
 from kubestow.simulation.world import World
 
 times = st.one_of(st.integers(0, 3), st.integers(0, 40 * SECOND), st.sampled_from([2**33 - 1, 2**33, 2**34]))
-entries = st.lists(st.tuples(times, st.sampled_from([EARLY, USUAL, LATE])), max_size=12)
+entries = st.lists(st.tuples(times, st.sampled_from([EARLY, NORMAL, LATE])), max_size=12)
 
 
 def run(agenda, clock, seen):
@@ -54,7 +54,7 @@ def test_no_delay_is_at_once(delay):
     clock = VirtualClock(20 * SECOND)
     agenda = Agenda(clock)
     seen = []
-    agenda.after(delay, seen.append, USUAL, "called")
+    agenda.after(delay, seen.append, NORMAL, "called")
     agenda.run_due()
     assert seen == ["called"]
     assert agenda.next_time is None

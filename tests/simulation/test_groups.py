@@ -234,7 +234,7 @@ def test_a_job_joins_the_workload_that_refers_to_it(tmp_path):
 
 
 def test_a_group_that_is_tried_without_end_is_told_of(tmp_path, monkeypatch):
-    monkeypatch.setattr(simulated_groups, "_MANY", 1)
+    monkeypatch.setattr(simulated_groups, "_RETRY_NOTE_THRESHOLD", 1)
     done = run(tmp_path, node("n-0") + group(), at(5, pods("abc")))
     [note] = done.record.notes
     assert note.startswith("PodGroup default/g is retried immediately without backoff")

@@ -11,7 +11,7 @@ from support.runners.simulation import Run, bundled
 from kubestow.framework.queue.handlers import EventHandlers
 from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
-from kubestow.simulation.follower import Follower, Step
+from kubestow.simulation.follower import IndexUpdater, PodChange
 from kubestow.simulation.prometheus import prometheus
 from kubestow.simulation.world import World
 
@@ -23,13 +23,13 @@ def all_found_out():
     def finish(world, item):
         world.remove_pod(world.edit(item, phase="Succeeded"))
 
-    noted = Follower.note_pod
+    noted = IndexUpdater.record_pod_change
     patches = (
         patch.object(EventHandlers, "came", lambda self, new: self.change(None, new)),
         patch.object(EventHandlers, "bound", EventHandlers.change),
         patch.object(EventHandlers, "ran", EventHandlers.change),
         patch.object(EventHandlers, "gone", lambda self, old: self.change(old, None)),
-        patch.object(Follower, "note_pod", lambda self, key, step: noted(self, key, Step.OTHER)),
+        patch.object(IndexUpdater, "record_pod_change", lambda self, key, step: noted(self, key, PodChange.OTHER)),
         patch.object(World, "finish", finish),
     )
     with ExitStack() as stack:
@@ -40,7 +40,7 @@ def all_found_out():
 
 def outcome(scenario):
     run = Run(scenario)
-    return run.log, prometheus({"greedy": run.simulation}), run.simulation.world.follower.rebuilds
+    return run.log, prometheus({"greedy": run.simulation}), run.simulation.world.index.rebuilds
 
 
 def crowded(seed):

@@ -78,14 +78,14 @@ def test_nobody_waits_while_it_fits(seed):
 def test_the_index_that_follows_equals_one_made_anew(seed):
     run = Run(random_scenario(seed))
     world = run.simulation.world
-    followed, now = world.follower.look()
+    followed, now = world.index.current()
     cluster, state = instant(run)
     assert followed.node_names == cluster.node_names
     assert (followed.allocatable == cluster.allocatable).all()
     assert (now.requested == state.requested).all()
     assert (now.pod_count == state.pod_count).all()
     for info in cluster.pods:
-        i = world.follower.number(info.key)
+        i = world.index.index_of(info.key)
         assert now.node_of[i] == state.node_of[info.index]
         assert now.terminating[i] == state.terminating[info.index]
         if now.node_of[i] < 0 and info.key in {cluster.pods[j].key for j in cluster.pending}:

@@ -6,26 +6,26 @@ from support.runners.simulation import Run
 
 from kubestow.models.inputs.scenario import SECOND, Arrivals, Cordon, Delete, Kind, Put, Scenario, TimedEvent
 from kubestow.models.snapshot import Snapshot
-from kubestow.simulation.seats import Seats
+from kubestow.simulation.seats import Slots
 
 
 def test_a_slot_that_was_left_is_taken_by_the_next_pod_of_its_shape():
-    seats = Seats([("a", "1", "x"), ("b", "2", "y")], spare=["x"])
-    x, y = seats.kind("x"), seats.kind("y")
+    seats = Slots([("a", "1", "x"), ("b", "2", "y")], spare=["x"])
+    x, y = seats.of_shape("x"), seats.of_shape("y")
     assert (x.slots, x.free, y.slots, y.free) == ([0, 2], [2], [1], [])
-    assert seats.take("c", "3", x).i == 2
-    seats.leave("a")
+    assert seats.acquire("c", "3", x).index == 2
+    seats.release("a")
     assert (len(seats), x.free) == (2, [0])
-    assert seats.take("d", "4", x).i == 0
-    assert [seat.i for seat in seats.of.values()] == [1, 2, 0]
+    assert seats.acquire("d", "4", x).index == 0
+    assert [seat.index for seat in seats.by_pod.values()] == [1, 2, 0]
 
 
 def test_a_shape_without_a_free_slot_gets_more_of_them():
-    seats = Seats([(f"p{k}", str(k), "x") for k in range(20)])
-    x = seats.kind("x")
-    assert (Seats.wanted(x), seats.kind("y")) == (20, None)
-    Seats.add(x, range(20, 40))
-    assert seats.take("new", "20", x).i == 39
+    seats = Slots([(f"p{k}", str(k), "x") for k in range(20)])
+    x = seats.of_shape("x")
+    assert (Slots.growth(x), seats.of_shape("y")) == (20, None)
+    Slots.add(x, range(20, 40))
+    assert seats.acquire("new", "20", x).index == 39
     assert len(x.slots) == 40
 
 
@@ -35,14 +35,14 @@ def test_a_fork_of_the_index_keeps_its_nodes_while_they_are_cordoned():
     events = (TimedEvent(0, arrivals), TimedEvent(5 * SECOND, Cordon("a", on=True)))
     run = Run(Scenario("s", Snapshot(name="s", now=NOW, nodes=nodes), 10 * SECOND, events=events))
     world = run.simulation.world
-    cluster, _ = world.follower.look()
+    cluster, _ = world.index.current()
     fork = cluster.fork()
     world.change(world.node("a"), nodes[0])
     world.change(
         world.node("b"),
         nodes[1].model_copy(update={"spec": nodes[1].spec.model_copy(update={"unschedulable": True})}),
     )
-    again, _ = world.follower.look()
+    again, _ = world.index.current()
     assert again is cluster
     assert [n.spec.unschedulable for n in cluster.nodes] == [False, True]
     assert [n.spec.unschedulable for n in fork.nodes] == [True, False]

@@ -5,7 +5,7 @@ from kubestow.simulation import shapes
 
 
 def test_cluster_with_more_pods_than_the_cache_holds_is_simulated(monkeypatch, tmp_path):
-    monkeypatch.setattr(shapes, "_MOST_SPECS", 2)
+    monkeypatch.setattr(shapes, "_MAX_CACHED_SPECS", 2)
     pods = [ks.pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(8)]
     (tmp_path / "cluster.yaml").write_text(ks.cluster(ks.node("a", cpu="2"), *pods).to_manifest())
     scenario = tmp_path / "scenario.yaml"

@@ -77,4 +77,4 @@ def test_a_driver_takes_its_time_in_optimal_rounds_too():
     first, second = done.of("Attempt")
     assert (first["result"], first["plugins"]) == ("unschedulable", ["DynamicResources"])
     assert second["result"] == "scheduled"
-    assert second["t"] - first["t"] >= done.simulation.world.pace.driver / SECOND > 0
+    assert second["t"] - first["t"] >= done.simulation.world.delays.driver / SECOND > 0
